@@ -6,6 +6,8 @@
 //! The public API is [`client`] and the types in its signatures: [`os::Os`], [`call_error`] and
 //! [`codec`]. It stays compatible across versions. Everything else is internal.
 
+#![warn(unreachable_pub)]
+
 #[doc(hidden)]
 pub mod cli;
 

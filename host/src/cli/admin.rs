@@ -17,7 +17,7 @@ use std::time::Duration;
 
 /// Selects the host to connect to.
 #[derive(Debug, Clone, Args)]
-pub struct Admin {
+pub(crate) struct Admin {
     /// Admin address of the host, or HOST@FILE for a host in a cluster file, which may be on
     /// another machine [env: BOOKSHOP_ADMIN] [default: 127.0.0.1:9101]
     #[arg(long = "admin", value_name = "ADDR", value_parser = target)]
@@ -104,7 +104,7 @@ impl Admin {
     /// Targets a host of a cluster file. If its address is not loopback, authenticates with that
     /// host's own certificate.
     #[must_use]
-    pub fn of(config: &Config, host: &Host) -> Self {
+    pub(crate) fn of(config: &Config, host: &Host) -> Self {
         Self::to(Target::Known(Box::new(ConfiguredHost::of(config, host))))
     }
 
@@ -133,7 +133,12 @@ impl Admin {
     ///
     /// # Errors
     /// The cluster file is invalid or does not contain that host.
-    pub fn another(&self, name: &str, address: SocketAddr, os: &Os) -> Result<Self, Failure> {
+    pub(crate) fn another(
+        &self,
+        name: &str,
+        address: SocketAddr,
+        os: &Os,
+    ) -> Result<Self, Failure> {
         let target = match self.target()? {
             Target::Host { file, .. } => Target::Host {
                 name: name
@@ -196,7 +201,7 @@ impl Admin {
     ///
     /// # Errors
     /// The host does not respond, or returns an error.
-    pub async fn get<T: DeserializeOwned>(
+    pub(crate) async fn get<T: DeserializeOwned>(
         &self,
         os: &Os,
         path: &str,
@@ -209,7 +214,7 @@ impl Admin {
     ///
     /// # Errors
     /// The host does not respond, or returns an error.
-    pub async fn post<T: DeserializeOwned>(
+    pub(crate) async fn post<T: DeserializeOwned>(
         &self,
         os: &Os,
         path: &str,
@@ -237,7 +242,7 @@ impl Admin {
     ///
     /// # Errors
     /// The host is not ready, or does not respond.
-    pub async fn ready(&self, os: &Os, within: Duration) -> Result<(), Failure> {
+    pub(crate) async fn ready(&self, os: &Os, within: Duration) -> Result<(), Failure> {
         let token = self.token(os)?;
         let (_, place) = self.place(os)?;
         let asked = client::request_with(
@@ -259,7 +264,7 @@ impl Admin {
     ///
     /// # Errors
     /// The host does not respond, or returns an error.
-    pub async fn hand_over<T: DeserializeOwned>(
+    pub(crate) async fn hand_over<T: DeserializeOwned>(
         &self,
         os: &Os,
         component: Bytes,

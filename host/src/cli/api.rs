@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 
 /// Selects the host to call through.
 #[derive(Debug, Clone, Args)]
-pub struct Api {
+pub(super) struct Api {
     /// API address of a host on this machine
     #[arg(long = "api", value_name = "ADDR", default_value = "127.0.0.1:7201", value_parser = address)]
     address: SocketAddr,
@@ -33,7 +33,7 @@ impl Api {
     ///
     /// # Errors
     /// The host does not respond, or either side rejects the other's certificate.
-    pub async fn connect(&self, os: &Os) -> Result<Client, Failure> {
+    pub(super) async fn connect(&self, os: &Os) -> Result<Client, Failure> {
         match (&self.cluster, &self.host, &self.client) {
             (Some(file), Some(host), Some(client)) => certified(file, host, client, os).await,
             (_, _, _) => Ok(Client::connect(self.address, os).await?),

@@ -13,18 +13,18 @@ use clap::Args;
 use serde::Serialize;
 use std::path::PathBuf;
 
-pub mod copies;
-pub mod local_edits;
+mod copies;
+pub(crate) mod local_edits;
 mod proposal;
 mod removal;
 mod rollout;
 mod storage;
 
-pub use proposal::Proposal;
-pub use rollout::Waiting;
+pub(crate) use proposal::Proposal;
+pub(crate) use rollout::Waiting;
 
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(crate) struct Arguments {
     /// The cluster file
     #[arg(value_name = "FILE", required_unless_present = "revision")]
     file: Option<PathBuf>,
@@ -64,7 +64,7 @@ struct ApplyOutput<'a> {
 /// # Errors
 /// The file is invalid or makes an unsupported change, a component is missing, the host does not
 /// respond or refuses, or a host cannot run the revision.
-pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
+pub(crate) async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let admin = &arguments.admin;
     let proposal = match (&arguments.file, arguments.revision) {
         (Some(file), _) => Proposal::read(file, os).await?,
@@ -139,7 +139,7 @@ fn started_with(state: &ControlStatus) -> Option<Value> {
 ///
 /// # Errors
 /// A host cannot run the revision, or the wait times out.
-pub async fn settle(
+pub(crate) async fn settle(
     before: Option<&Value>,
     config: &Config,
     revision: u64,
@@ -161,7 +161,7 @@ pub async fn settle(
 }
 
 /// Formats the changes for display.
-pub fn lines(
+pub(crate) fn lines(
     changes: &[Change],
     config: &Config,
     current: Option<&Value>,

@@ -33,7 +33,7 @@ const TRY_PAUSE: Duration = Duration::from_millis(500);
 const SAY_EVERY: u64 = 64 << 20;
 
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(super) struct Arguments {
     /// Output file, which must not exist; `-` for standard output
     #[arg(value_name = "FILE")]
     file: PathBuf,
@@ -77,7 +77,7 @@ impl From<BackupError> for Failure {
 /// # Errors
 /// The host does not respond, a service has no leader, the file cannot be written, or standard
 /// output is closed early.
-pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
+pub(super) async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let is_stream = arguments.file == Path::new(stream::STANDARD);
     if is_stream && stream::is_output_read() {
         return Err(Failure::usage(

@@ -10,7 +10,7 @@ use clap::Args;
 use std::time::Duration;
 
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(super) struct Arguments {
     /// The function to call: an interface or service, a dot, and the function name
     #[arg(value_name = "TARGET.FUNCTION", value_parser = function)]
     function: String,
@@ -51,7 +51,7 @@ fn function(text: &str) -> Result<String, String> {
 ///
 /// # Errors
 /// The host does not respond, the name or an argument is invalid, or the call failed.
-pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
+pub(super) async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     let Arguments {
         function,
         arguments,

@@ -23,7 +23,7 @@ use std::time::Duration;
 const HOSTS_WAIT: Duration = Duration::from_secs(3);
 
 #[derive(Debug, Subcommand)]
-pub enum Command {
+pub(super) enum Command {
     /// Create the cluster's certificate authority (CA) and a certificate for each host
     #[command(
         after_help = "The CA's private key stays in the directory. Copy to each other machine: authority.pem, revoked.pem if\nit exists, and that host's HOST.pem and HOST-key.pem.\n\nExample:\n  bookshop-host certs init config/cluster.toml"
@@ -74,7 +74,7 @@ struct Life {
 }
 
 #[derive(Debug, Args)]
-pub struct Init {
+pub(super) struct Init {
     #[command(flatten)]
     place: Place,
     /// Create only what is missing; safe to run repeatedly from scripts
@@ -85,7 +85,7 @@ pub struct Init {
 }
 
 #[derive(Debug, Args)]
-pub struct Issue {
+pub(super) struct Issue {
     #[command(flatten)]
     place: Place,
     /// A host in the cluster file, or any name with --client
@@ -99,7 +99,7 @@ pub struct Issue {
 }
 
 #[derive(Debug, Args)]
-pub struct Rotate {
+pub(super) struct Rotate {
     #[command(flatten)]
     place: Place,
     /// Names to rotate; defaults to all hosts in the file, or all clients with --client
@@ -116,13 +116,13 @@ pub struct Rotate {
 }
 
 #[derive(Debug, Args)]
-pub struct Retire {
+pub(super) struct Retire {
     #[command(flatten)]
     place: Place,
 }
 
 #[derive(Debug, Args)]
-pub struct Revoke {
+pub(super) struct Revoke {
     #[command(flatten)]
     place: Place,
     /// The host or client
@@ -134,7 +134,7 @@ pub struct Revoke {
 }
 
 #[derive(Debug, Args)]
-pub struct Show {
+pub(super) struct Show {
     #[command(flatten)]
     place: Place,
     /// Print the certificates as JSON
@@ -147,7 +147,7 @@ pub struct Show {
 /// # Errors
 /// The cluster file is invalid, a name is not in it, or the certificate directory's contents do not
 /// allow the operation.
-pub async fn run(command: Command, os: &Os) -> Result<(), Failure> {
+pub(super) async fn run(command: Command, os: &Os) -> Result<(), Failure> {
     match command {
         Command::Init(arguments) => init(&arguments, os),
         Command::Issue(arguments) => issue(&arguments, os),

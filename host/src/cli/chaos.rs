@@ -27,7 +27,7 @@ mod tests;
 const WITHIN: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Subcommand)]
-pub enum Command {
+pub(super) enum Command {
     /// Partition the network: block all messages between two groups of hosts, in both directions
     #[command(
         after_help = "Examples:\n  bookshop-host chaos partition alpha beta,gamma\n  bookshop-host chaos partition alpha beta,gamma --for 10s"
@@ -64,7 +64,7 @@ pub enum Command {
 }
 
 #[derive(Debug, Args)]
-pub struct Partition {
+pub(super) struct Partition {
     #[command(flatten)]
     between: Between,
     #[command(flatten)]
@@ -74,7 +74,7 @@ pub struct Partition {
 }
 
 #[derive(Debug, Args)]
-pub struct Loss {
+pub(super) struct Loss {
     #[command(flatten)]
     between: Between,
     /// Percentage of messages to drop, for example 20% or 0.5%
@@ -90,7 +90,7 @@ pub struct Loss {
 }
 
 #[derive(Debug, Args)]
-pub struct Wait {
+pub(super) struct Wait {
     #[command(flatten)]
     between: Between,
     /// The delay, at most 60s including jitter
@@ -109,7 +109,7 @@ pub struct Wait {
 }
 
 #[derive(Debug, Args)]
-pub struct Service {
+pub(super) struct Service {
     /// The service
     #[arg(value_name = "SERVICE", value_parser = str::parse::<ServiceName>)]
     service: ServiceName,
@@ -121,7 +121,7 @@ pub struct Service {
 }
 
 #[derive(Debug, Args)]
-pub struct Heal {
+pub(super) struct Heal {
     /// Comma-separated hosts on one side; omit to heal all links
     #[arg(value_name = "HOSTS", value_parser = str::parse::<Side>, requires = "other")]
     one: Option<Side>,
@@ -134,7 +134,7 @@ pub struct Heal {
 
 /// The links between two groups of hosts.
 #[derive(Debug, Args)]
-pub struct Between {
+pub(super) struct Between {
     /// Comma-separated hosts on one side
     #[arg(value_name = "HOSTS", value_parser = str::parse::<Side>)]
     one: Side,
@@ -144,7 +144,7 @@ pub struct Between {
 }
 
 #[derive(Debug, Args)]
-pub struct Lasting {
+pub(super) struct Lasting {
     /// Remove the fault after this time; by default it lasts until `chaos heal`
     #[arg(long = "for", value_name = "TIME", value_parser = milliseconds)]
     for_ms: Option<u64>,
@@ -159,7 +159,7 @@ struct ChaosResponse {
 ///
 /// # Errors
 /// The host does not respond or refuses, or the arguments are invalid.
-pub async fn run(command: &Command, os: &Os) -> Result<(), Failure> {
+pub(super) async fn run(command: &Command, os: &Os) -> Result<(), Failure> {
     match command {
         Command::Partition(partition) => {
             post(&partition.admin, os, "/v1/chaos", &partition.request()?).await

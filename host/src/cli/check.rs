@@ -32,7 +32,7 @@ use wasmtime::Engine;
 mod stored_data;
 
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(crate) struct Arguments {
     /// The cluster file
     #[arg(default_value = "config/cluster.toml")]
     config: PathBuf,
@@ -71,7 +71,7 @@ struct Finding {
 ///
 /// # Errors
 /// The file is unreadable or invalid.
-pub fn read(path: &Path, os: &Os) -> Result<Config, ConfigError> {
+pub(crate) fn read(path: &Path, os: &Os) -> Result<Config, ConfigError> {
     match cluster_input::read(path, os)? {
         cluster_input::ClusterInput::File(text) => parse(path, &text, os),
         cluster_input::ClusterInput::Packed(application) => {
@@ -84,7 +84,7 @@ pub fn read(path: &Path, os: &Os) -> Result<Config, ConfigError> {
 ///
 /// # Errors
 /// The file is invalid.
-pub fn parse(path: &Path, text: &str, os: &Os) -> Result<Config, ConfigError> {
+pub(crate) fn parse(path: &Path, text: &str, os: &Os) -> Result<Config, ConfigError> {
     let mut config = Config::read(path, |_| Ok(text.to_owned()))?;
     // Older versions did not expand `~` and stored data in a directory with that name. Keep using
     // it if it exists.
@@ -99,7 +99,7 @@ pub fn parse(path: &Path, text: &str, os: &Os) -> Result<Config, ConfigError> {
 ///
 /// # Errors
 /// The configuration is invalid, or a service cannot run.
-pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
+pub(crate) async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     let opened = match OpenedClusterFile::read(&arguments.config, os) {
         Ok(opened) => opened,
         Err(error) if arguments.json => {

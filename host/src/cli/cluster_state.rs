@@ -10,7 +10,7 @@ use bookshop_os::{Os, console};
 use std::time::Duration;
 
 /// Request timeout. The host sends several requests to the leader, which may need electing first.
-pub const WITHIN: Duration = Duration::from_secs(30);
+pub(super) const WITHIN: Duration = Duration::from_secs(30);
 /// Time to wait for the first revision, which needs an election and the replication of the
 /// components to a majority.
 const FIRST_WITHIN: Duration = Duration::from_secs(30);
@@ -24,7 +24,7 @@ const SILENT: Duration = Duration::from_secs(1);
 ///
 /// # Errors
 /// The host does not respond, or the cluster has no control state.
-pub async fn state(admin: &Admin, os: &Os) -> Result<ControlStatus, Failure> {
+pub(super) async fn state(admin: &Admin, os: &Os) -> Result<ControlStatus, Failure> {
     let clock = os.clock.as_ref();
     let until = clock.monotonic().saturating_add(FIRST_WITHIN);
     let asked = async {
@@ -52,7 +52,7 @@ pub async fn state(admin: &Admin, os: &Os) -> Result<ControlStatus, Failure> {
 ///
 /// # Errors
 /// See [`state`]. Also fails if no revision is active.
-pub async fn active(admin: &Admin, os: &Os) -> Result<(ControlStatus, Value), Failure> {
+pub(super) async fn active(admin: &Admin, os: &Os) -> Result<(ControlStatus, Value), Failure> {
     let mut state = state(admin, os).await?;
     match state.current.take() {
         Some(current) => Ok((state, current)),
@@ -71,7 +71,7 @@ fn obstacle(state: &ControlStatus) -> Option<&str> {
 }
 
 /// Returns the error for a service that is not in the active cluster file.
-pub fn no_service<'a>(service: &str, known: impl Iterator<Item = &'a str>) -> Failure {
+pub(crate) fn no_service<'a>(service: &str, known: impl Iterator<Item = &'a str>) -> Failure {
     let known: Vec<&str> = known.collect();
     Failure::usage(format!(
         "no service {service} in the active cluster file; it has {}",

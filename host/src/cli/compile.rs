@@ -8,7 +8,7 @@ use clap::Args;
 use std::path::PathBuf;
 
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(super) struct Arguments {
     /// The component
     pub wasm: PathBuf,
     /// Its SHA-256 in hexadecimal
@@ -24,7 +24,7 @@ pub struct Arguments {
 ///
 /// # Errors
 /// The component is invalid, or the output cannot be written.
-pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
+pub(super) fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     if arguments.yields {
         process::yield_to_others();
     }

@@ -7,7 +7,7 @@ use bookshop_config::{KeyDoc, WhenOmitted, reference};
 use clap::Args;
 
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(super) struct Arguments {
     /// Show only keys whose path contains this text
     #[arg(value_name = "TEXT")]
     filter: Option<String>,
@@ -20,7 +20,7 @@ pub struct Arguments {
 ///
 /// # Errors
 /// No key contains the text.
-pub fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let wanted = |key: &&KeyDoc| {
         arguments
             .filter

@@ -32,7 +32,7 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(10);
 
 /// Arguments of `dev`.
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(super) struct Arguments {
     /// The cluster file
     #[arg(default_value = "config/cluster.toml")]
     config: PathBuf,
@@ -45,7 +45,7 @@ pub struct Arguments {
 ///
 /// # Errors
 /// The errors of `run`, or the cluster has no control state, which hot swaps require.
-pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
+pub(super) async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     // `run` rejects input that can be read only once, with its own explanation.
     let is_file = !stream::is_stream(&arguments.config);
     if is_file && !check::read(&arguments.config, os)?.cluster.control {

@@ -36,7 +36,7 @@ use std::time::Duration;
 use toml::{Table, Value};
 
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(super) struct Arguments {
     /// Network access to allow: "http:HOST:PORT", "tcp:HOST:PORT" or "listen:IP:PORT"; repeatable
     #[arg(long, value_name = "GRANT")]
     grant: Vec<Grant>,
@@ -86,7 +86,7 @@ fn variable(text: &str) -> Result<(String, String), String> {
 ///
 /// # Errors
 /// It cannot be run, was terminated, or exited with a non-zero code.
-pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
+pub(super) async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     let file = PathBuf::from(&arguments.program[0]);
     let config = arguments.service(&file)?;
     let engine_failed = |error| Failure::failed(format!("cannot start wasmtime: {error:#}"));

@@ -11,7 +11,7 @@ use std::io;
 
 /// The outcome of a failed command.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Failure {
+pub(crate) struct Failure {
     code: u8,
     messages: Vec<String>,
 }
@@ -28,13 +28,13 @@ const UNDER_WAY: u8 = 4;
 impl Failure {
     /// Creates an operation failure from `error` and its causes.
     #[must_use]
-    pub fn operation(error: &dyn Error) -> Self {
+    pub(crate) fn operation(error: &dyn Error) -> Self {
         Self::failed(chain(error))
     }
 
     /// Creates an operation failure.
     #[must_use]
-    pub fn failed(message: impl Into<String>) -> Self {
+    pub(crate) fn failed(message: impl Into<String>) -> Self {
         Self {
             code: OPERATION,
             messages: vec![message.into()],
@@ -43,7 +43,7 @@ impl Failure {
 
     /// Reports that the operation succeeded but its follow-up work is still in progress.
     #[must_use]
-    pub fn under_way(message: impl Into<String>) -> Self {
+    pub(crate) fn under_way(message: impl Into<String>) -> Self {
         Self {
             code: UNDER_WAY,
             messages: vec![message.into()],
@@ -52,7 +52,7 @@ impl Failure {
 
     /// Creates a failure for an invalid command line or configuration.
     #[must_use]
-    pub fn usage(message: impl Into<String>) -> Self {
+    pub(crate) fn usage(message: impl Into<String>) -> Self {
         Self {
             code: USAGE,
             messages: vec![message.into()],
@@ -61,7 +61,7 @@ impl Failure {
 
     /// Creates a failure whose cause is already part of the printed result.
     #[must_use]
-    pub fn reported(is_usage: bool) -> Self {
+    pub(crate) fn reported(is_usage: bool) -> Self {
         Self {
             code: if is_usage { USAGE } else { OPERATION },
             messages: Vec::new(),
@@ -70,7 +70,7 @@ impl Failure {
 
     /// Passes on the exit code of a guest program, which printed its own messages.
     #[must_use]
-    pub fn exited(code: u8) -> Self {
+    pub(crate) fn exited(code: u8) -> Self {
         Self {
             code,
             messages: Vec::new(),
@@ -79,13 +79,13 @@ impl Failure {
 
     /// Returns the messages to print, one per line.
     #[must_use]
-    pub fn messages(&self) -> &[String] {
+    pub(crate) fn messages(&self) -> &[String] {
         &self.messages
     }
 
     /// Returns the exit code.
     #[must_use]
-    pub fn code(&self) -> u8 {
+    pub(crate) fn code(&self) -> u8 {
         self.code
     }
 }

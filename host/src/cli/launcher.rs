@@ -29,7 +29,7 @@ mod supervisor;
 const ROOM_PAUSE: Duration = Duration::from_secs(1);
 
 /// Options of `run`.
-pub struct Options {
+pub(super) struct Options {
     /// The cluster file.
     pub config: PathBuf,
     /// Run only this host, in this process.
@@ -49,7 +49,7 @@ pub struct Options {
 
 /// The reason why `run` ended unexpectedly.
 #[derive(Debug, thiserror::Error)]
-pub enum RunError {
+pub(super) enum RunError {
     /// The configuration is invalid.
     #[error(transparent)]
     Config(#[from] ConfigError),
@@ -90,7 +90,7 @@ pub enum RunError {
 ///
 /// # Errors
 /// See [`RunError`].
-pub async fn run(mut options: Options) -> Result<(), RunError> {
+pub(super) async fn run(mut options: Options) -> Result<(), RunError> {
     if stream::is_stream(&options.config) {
         let path = options.config;
         return Err(RunError::ReadOnce { path });

@@ -12,10 +12,10 @@ use std::time::Duration;
 
 /// Request timeout: the maximum `cluster.drain-timeout` of one hour, plus a margin for the
 /// response.
-pub const DRAIN_WAIT: Duration = Duration::from_secs(3660);
+pub(crate) const DRAIN_WAIT: Duration = Duration::from_secs(3660);
 
 #[derive(Debug, Args)]
-pub struct Service {
+pub(super) struct Service {
     /// The service
     #[arg(value_name = "SERVICE", value_parser = str::parse::<ServiceName>)]
     name: ServiceName,
@@ -24,7 +24,7 @@ pub struct Service {
 }
 
 #[derive(Debug, Args)]
-pub struct Host {
+pub(super) struct Host {
     /// The host
     #[arg(value_name = "NAME", value_parser = str::parse::<HostName>)]
     name: HostName,
@@ -42,7 +42,7 @@ impl Service {
     ///
     /// # Errors
     /// The host does not respond, or refuses.
-    pub async fn stop(self, os: &Os) -> Result<(), Failure> {
+    pub(super) async fn stop(self, os: &Os) -> Result<(), Failure> {
         post(&self.admin, &format!("/v1/services/{}/stop", self.name), os).await
     }
 
@@ -50,7 +50,7 @@ impl Service {
     ///
     /// # Errors
     /// The host does not respond, or refuses.
-    pub async fn start(self, os: &Os) -> Result<(), Failure> {
+    pub(super) async fn start(self, os: &Os) -> Result<(), Failure> {
         post(
             &self.admin,
             &format!("/v1/services/{}/start", self.name),
@@ -65,7 +65,7 @@ impl Host {
     ///
     /// # Errors
     /// The contacted host does not respond, or refuses.
-    pub async fn stop(self, os: &Os) -> Result<(), Failure> {
+    pub(super) async fn stop(self, os: &Os) -> Result<(), Failure> {
         post(&self.admin, &format!("/v1/hosts/{}/stop", self.name), os).await
     }
 
@@ -73,7 +73,7 @@ impl Host {
     ///
     /// # Errors
     /// The contacted host does not respond, or refuses.
-    pub async fn start(self, os: &Os) -> Result<(), Failure> {
+    pub(super) async fn start(self, os: &Os) -> Result<(), Failure> {
         post(&self.admin, &format!("/v1/hosts/{}/start", self.name), os).await
     }
 
@@ -81,7 +81,7 @@ impl Host {
     ///
     /// # Errors
     /// The contacted host does not respond, or refuses.
-    pub async fn restart(self, os: &Os) -> Result<(), Failure> {
+    pub(super) async fn restart(self, os: &Os) -> Result<(), Failure> {
         post(&self.admin, &format!("/v1/hosts/{}/restart", self.name), os).await
     }
 }

@@ -10,7 +10,7 @@ use shop_load::Arguments;
 ///
 /// # Errors
 /// No host responds, or the books do not balance.
-pub async fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(super) async fn run(arguments: &Arguments) -> Result<(), Failure> {
     let report = shop_load::run(arguments).await?;
     if arguments.json {
         output::json(&report)?;

@@ -21,7 +21,7 @@ mod filter;
 use filter::Wanted;
 
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(super) struct Arguments {
     /// Show only these services; `host` selects the host's own lines
     #[arg(value_name = "SERVICE", value_parser = str::parse::<ServiceName>)]
     services: Vec<ServiceName>,
@@ -65,7 +65,7 @@ struct Page {
 ///
 /// # Errors
 /// The host does not respond, or a service is unknown.
-pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
+pub(super) async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let query = arguments.wanted.query(&arguments.services, os)?;
     let limit = match (arguments.lines, arguments.wanted.has_begin()) {
         (Some(lines), _) => lines,

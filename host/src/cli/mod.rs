@@ -11,12 +11,12 @@ use output::{Style, TextStyle};
 use std::process::ExitCode;
 
 pub(crate) mod apply;
-pub mod build;
+mod build;
 mod demo;
 mod dev;
 mod exec;
-pub mod failure;
-pub mod wit_sync;
+mod failure;
+mod wit_sync;
 
 mod admin;
 mod api;

@@ -16,7 +16,7 @@ use std::path::Path;
 use toml_edit::{Array, DocumentMut, value};
 
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(super) struct Arguments {
     /// The service or store
     #[arg(value_name = "SERVICE", value_parser = str::parse::<ServiceName>)]
     service: ServiceName,
@@ -45,7 +45,7 @@ struct MoveOutput<'a> {
 /// # Errors
 /// The service is unknown, the placement is invalid, the host does not respond, or a host cannot
 /// run the service. The service then remains on its old hosts, or on both old and new.
-pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
+pub(super) async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let (name, admin) = (arguments.service.as_str(), &arguments.admin);
     let (mut state, mut current) = active(admin, os).await?;
     let config = Proposal::again(current.clone())?.config;

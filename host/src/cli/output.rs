@@ -10,7 +10,7 @@ use std::io::{self, IsTerminal, Write};
 /// # Errors
 /// Any I/O error. `BrokenPipe` means that the reader has gone, which is not a failure of the
 /// command.
-pub fn line(text: &str) -> io::Result<()> {
+pub(super) fn line(text: &str) -> io::Result<()> {
     match Style::of_stdout().is_coloured {
         true => write(&console::visible_with_looks(text)),
         false => write(&console::visible(text, console::IN_TEXT)),
@@ -22,7 +22,7 @@ pub fn line(text: &str) -> io::Result<()> {
 ///
 /// # Errors
 /// See [`line`].
-pub fn file(text: &str) -> io::Result<()> {
+pub(super) fn file(text: &str) -> io::Result<()> {
     match io::stdout().is_terminal() {
         true => line(&text.replace("\r\n", "\n")),
         false => write(text),
@@ -39,7 +39,7 @@ fn write(text: &str) -> io::Result<()> {
 ///
 /// # Errors
 /// See [`line`].
-pub fn json(value: &impl Serialize) -> io::Result<()> {
+pub(super) fn json(value: &impl Serialize) -> io::Result<()> {
     write(&console::visible_json(&serde_json::to_string_pretty(
         value,
     )?))
@@ -49,19 +49,19 @@ pub fn json(value: &impl Serialize) -> io::Result<()> {
 ///
 /// # Errors
 /// See [`line`].
-pub fn json_line(value: &impl Serialize) -> io::Result<()> {
+pub(crate) fn json_line(value: &impl Serialize) -> io::Result<()> {
     write(&console::visible_json(&serde_json::to_string(value)?))
 }
 
 /// Colour settings for an output stream.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Style {
+pub(crate) struct Style {
     is_coloured: bool,
 }
 
 /// The style of a piece of text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum TextStyle {
+pub(crate) enum TextStyle {
     /// Unstyled.
     Plain,
     /// A heading.
@@ -79,25 +79,25 @@ pub enum TextStyle {
 impl Style {
     /// No colour, regardless of the terminal.
     #[cfg(test)]
-    pub const PLAIN: Self = Self { is_coloured: false };
+    pub(crate) const PLAIN: Self = Self { is_coloured: false };
 
     /// Returns the style of a colour terminal.
     #[cfg(test)]
     #[must_use]
-    pub fn of_terminal() -> Self {
+    pub(crate) fn of_terminal() -> Self {
         Self { is_coloured: true }
     }
 
     /// Returns whether the output is a terminal and the user has not requested plain text.
     #[must_use]
-    pub fn is_seen(self) -> bool {
+    pub(crate) fn is_seen(self) -> bool {
         self.is_coloured
     }
 
     /// Uses colour if standard output is a terminal and NO_COLOR is not set
     /// (<https://no-color.org>).
     #[must_use]
-    pub fn of_stdout() -> Self {
+    pub(crate) fn of_stdout() -> Self {
         Self {
             is_coloured: io::stdout().is_terminal() && is_wanted(),
         }
@@ -105,7 +105,7 @@ impl Style {
 
     /// Like [`Self::of_stdout`], for standard error.
     #[must_use]
-    pub fn of_stderr() -> Self {
+    pub(crate) fn of_stderr() -> Self {
         Self {
             is_coloured: io::stderr().is_terminal() && is_wanted(),
         }
@@ -113,7 +113,7 @@ impl Style {
 
     /// Styles `text`, escaping any control sequences in it.
     #[must_use]
-    pub fn paint(self, paint: TextStyle, text: &str) -> String {
+    pub(crate) fn paint(self, paint: TextStyle, text: &str) -> String {
         let [end, bold, dim, bad, good, warn] = console::LOOKS;
         let text = console::visible(text, console::IN_TEXT);
         let look = match paint {
@@ -133,13 +133,13 @@ impl Style {
 
     /// Styles a heading.
     #[must_use]
-    pub fn bold(self, text: &str) -> String {
+    pub(crate) fn bold(self, text: &str) -> String {
         self.paint(TextStyle::Bold, text)
     }
 
     /// Styles an error.
     #[must_use]
-    pub fn bad(self, text: &str) -> String {
+    pub(crate) fn bad(self, text: &str) -> String {
         self.paint(TextStyle::Bad, text)
     }
 }
@@ -150,7 +150,7 @@ fn is_wanted() -> bool {
 
 /// Formats a size: `61.2 KiB`.
 #[must_use]
-pub fn size(bytes: u64) -> String {
+pub(super) fn size(bytes: u64) -> String {
     #[allow(
         clippy::cast_precision_loss,
         reason = "only one decimal place is shown"
@@ -165,7 +165,7 @@ pub fn size(bytes: u64) -> String {
 
 /// Formats a duration: `850 us`, `1.25 ms`, `3.20 s`.
 #[must_use]
-pub fn microseconds(value: u64) -> String {
+pub(super) fn microseconds(value: u64) -> String {
     #[allow(
         clippy::cast_precision_loss,
         reason = "only two decimal places are shown"
@@ -180,7 +180,7 @@ pub fn microseconds(value: u64) -> String {
 
 /// Formats an uptime: `42 s`, `7 min 3 s`, `3 h 20 min`, `5 d 2 h`.
 #[must_use]
-pub fn uptime(seconds: u64) -> String {
+pub(super) fn uptime(seconds: u64) -> String {
     let (minutes, hours, days) = (seconds / 60, seconds / 3600, seconds / 86_400);
     match seconds {
         0..60 => format!("{seconds} s"),
@@ -192,7 +192,7 @@ pub fn uptime(seconds: u64) -> String {
 
 /// Formats a count with a singular or plural noun: `1 host`, `3 hosts`.
 #[must_use]
-pub fn count(number: usize, thing: &str) -> String {
+pub(super) fn count(number: usize, thing: &str) -> String {
     let ending = if number == 1 { "" } else { "s" };
     format!("{number} {thing}{ending}")
 }

@@ -6,7 +6,7 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 /// Receives progress updates.
-pub trait Progress: Send + Sync {
+pub(super) trait Progress: Send + Sync {
     /// Reports a one-line message.
     fn say(&self, line: &str);
 
@@ -25,7 +25,7 @@ pub trait Progress: Send + Sync {
 
 /// Reports to standard error: a bar on a terminal, otherwise one line per step.
 #[derive(Default)]
-pub struct Console {
+pub(super) struct Console {
     bar: Mutex<Option<ProgressBar>>,
 }
 

@@ -24,7 +24,7 @@ use std::path::PathBuf;
 mod spool;
 
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(super) struct Arguments {
     /// The backup file; `-` for standard input
     #[arg(value_name = "BACKUP")]
     backup: PathBuf,
@@ -51,7 +51,7 @@ impl From<OfflineError> for Failure {
 ///
 /// # Errors
 /// The backup is invalid or corrupt, a host is running or has data, or a disk operation fails.
-pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
+pub(super) async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let config = arguments.place.config(os)?;
     let console = Console::default();
     let received = SpoolFile::of(&arguments.backup, &config.cluster.data, os)?;

@@ -15,7 +15,7 @@ use std::time::Duration;
 const WITHIN: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(super) struct Arguments {
     /// Print everything as JSON, including the file's text
     #[arg(long)]
     json: bool,
@@ -30,7 +30,7 @@ pub struct Arguments {
 ///
 /// # Errors
 /// The host does not respond, or the cluster has no control state.
-pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
+pub(super) async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     if let Some(revision) = arguments.file {
         let path = format!("/v1/control/revisions/{revision}");
         let value: Value = arguments.admin.get(os, &path, WITHIN).await?;

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(super) struct Arguments {
     /// A cluster file, a packed application, or an application's oci://REFERENCE in a registry
     #[arg(default_value = "config/cluster.toml")]
     pub config: PathBuf,
@@ -42,7 +42,7 @@ pub struct Arguments {
 
 /// The log format on standard error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum LogFormat {
+pub(super) enum LogFormat {
     /// Plain text.
     Text,
     /// JSON objects with the message and its fields.
@@ -51,7 +51,7 @@ pub enum LogFormat {
 
 impl Arguments {
     /// Returns the arguments for running all hosts of a file.
-    pub fn all_hosts(config: PathBuf, data: Option<PathBuf>) -> Self {
+    pub(crate) fn all_hosts(config: PathBuf, data: Option<PathBuf>) -> Self {
         Self {
             config,
             host: None,
@@ -69,7 +69,7 @@ impl Arguments {
 ///
 /// # Errors
 /// The configuration is invalid, a component cannot be built, or the host fails to start.
-pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
+pub(super) async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     let Arguments {
         config,
         host,
@@ -105,7 +105,7 @@ pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
 }
 
 /// Converts a launcher error into a failure with the matching exit code.
-pub fn failure(error: RunError) -> Failure {
+pub(super) fn failure(error: RunError) -> Failure {
     match error {
         RunError::Config(error) => error.into(),
         RunError::Build(error) => error.into(),

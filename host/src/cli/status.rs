@@ -18,7 +18,7 @@ use std::time::Duration;
 mod field;
 
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(super) struct Arguments {
     /// Print everything as JSON
     #[arg(long)]
     json: bool,
@@ -99,7 +99,7 @@ struct Version {
 ///
 /// # Errors
 /// The host does not respond.
-pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
+pub(super) async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     if arguments.ready {
         arguments.admin.ready(os, WITHIN).await?;
         return Ok(output::line("ready")?);

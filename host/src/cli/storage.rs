@@ -14,7 +14,7 @@ mod display;
 mod dump;
 
 #[derive(Debug, Subcommand)]
-pub enum Command {
+pub(super) enum Command {
     /// Read all data of the hosts, verify every checksum, and report the contents and any problems
     #[command(
         after_help = "Stop the hosts first (`bookshop-host stop-host NAME`). Nothing is changed.\nThe exit code is 0 if there are no problems, and 1 if data is corrupt or missing.\n\nExamples:\n  bookshop-host storage check config/cluster.toml\n  bookshop-host storage check config/cluster.toml --host beta --json"
@@ -43,7 +43,7 @@ impl Place {
     ///
     /// # Errors
     /// The file is invalid.
-    pub fn config(&self, os: &Os) -> Result<Config, Failure> {
+    pub(super) fn config(&self, os: &Os) -> Result<Config, Failure> {
         let mut config = check::read(&self.file, os)?;
         if let Some(data) = &self.data {
             config.keep_in(data);
@@ -56,7 +56,7 @@ impl Place {
 ///
 /// # Errors
 /// The cluster file is invalid, a host is running, or its data is unreadable or corrupt.
-pub fn run(command: &Command, os: &Os) -> Result<(), Failure> {
+pub(super) fn run(command: &Command, os: &Os) -> Result<(), Failure> {
     match command {
         Command::Check(arguments) => audit::run(arguments, os),
         Command::Dump(arguments) => dump::run(arguments, os),

@@ -23,7 +23,7 @@ use replace::replace;
 use versions::{Version, table, versions};
 
 #[derive(Debug, Args)]
-pub struct Swap {
+pub(super) struct Swap {
     /// The service
     #[arg(value_name = "SERVICE", value_parser = str::parse::<ServiceName>)]
     service: ServiceName,
@@ -49,7 +49,7 @@ pub struct Swap {
 }
 
 #[derive(Debug, Args)]
-pub struct Rollback {
+pub(super) struct Rollback {
     /// The service
     #[arg(value_name = "SERVICE", value_parser = str::parse::<ServiceName>)]
     service: ServiceName,
@@ -58,7 +58,7 @@ pub struct Rollback {
 }
 
 #[derive(Debug, Args)]
-pub struct Versions {
+pub(super) struct Versions {
     /// The service
     #[arg(value_name = "SERVICE", value_parser = str::parse::<ServiceName>)]
     service: ServiceName,
@@ -86,7 +86,7 @@ impl Swap {
     /// # Errors
     /// The file is not a component, the host does not respond or refuses, or a host cannot run the
     /// component or detects a regression. All hosts then keep the current component.
-    pub async fn run(self, os: &Os) -> Result<(), Failure> {
+    pub(super) async fn run(self, os: &Os) -> Result<(), Failure> {
         let bytes = os.disk.read(&self.file);
         let bytes = bytes.map_err(|error| {
             Failure::usage(format!("cannot read {}: {error}", self.file.display()))
@@ -151,7 +151,7 @@ impl Rollback {
     ///
     /// # Errors
     /// There is no previous component. See also [`Swap::run`].
-    pub async fn run(self, os: &Os) -> Result<(), Failure> {
+    pub(super) async fn run(self, os: &Os) -> Result<(), Failure> {
         let (state, current) = active(&self.how.admin, os).await?;
         let in_force = of(&current, self.service.as_str())?.clone();
         let component = if in_force.canary.is_some() {
@@ -187,7 +187,7 @@ impl Versions {
     ///
     /// # Errors
     /// The service is unknown, or the host does not respond.
-    pub async fn run(self, os: &Os) -> Result<(), Failure> {
+    pub(super) async fn run(self, os: &Os) -> Result<(), Failure> {
         let (state, current) = active(&self.admin, os).await?;
         of(&current, self.service.as_str())?;
         let versions = versions(&state, self.service.as_str(), &self.admin, os).await?;

@@ -5,14 +5,14 @@ use bookshop_os::console;
 
 /// One cell of a table.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Cell {
+pub(super) struct Cell {
     text: String,
     paint: TextStyle,
 }
 
 impl Cell {
     /// Creates a styled cell.
-    pub fn new(paint: TextStyle, text: impl Into<String>) -> Self {
+    pub(super) fn new(paint: TextStyle, text: impl Into<String>) -> Self {
         Self {
             // Escape control characters so that a cell stays on one line and its width is known.
             text: console::visible(&text.into(), &[]).into_owned(),
@@ -36,14 +36,14 @@ enum ColumnAlignment {
 
 /// Rows under a line of headings. Columns are as wide as their widest cell and two spaces apart.
 #[derive(Debug)]
-pub struct Table {
+pub(super) struct Table {
     headings: Vec<(&'static str, ColumnAlignment)>,
     rows: Vec<Vec<Cell>>,
 }
 
 impl Table {
     /// Creates an empty table. A heading that starts with `>` marks a right-aligned numeric column.
-    pub fn new(headings: &[&'static str]) -> Self {
+    pub(super) fn new(headings: &[&'static str]) -> Self {
         let column = |heading: &&'static str| {
             heading
                 .strip_prefix('>')
@@ -58,7 +58,7 @@ impl Table {
     }
 
     /// Adds a row with one cell per heading.
-    pub fn row(&mut self, cells: impl IntoIterator<Item = Cell>) {
+    pub(super) fn row(&mut self, cells: impl IntoIterator<Item = Cell>) {
         let row: Vec<Cell> = cells.into_iter().collect();
         assert_eq!(
             row.len(),
@@ -69,7 +69,7 @@ impl Table {
     }
 
     /// Renders the lines, headings first, without trailing spaces.
-    pub fn lines(&self, style: Style) -> Vec<String> {
+    pub(super) fn lines(&self, style: Style) -> Vec<String> {
         let headings: Vec<Cell> = self
             .headings
             .iter()

@@ -17,7 +17,7 @@ mod stats;
 mod view;
 
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(super) struct Arguments {
     #[command(flatten)]
     admin: Admin,
 }
@@ -31,7 +31,7 @@ const WITHIN: Duration = Duration::from_secs(10);
 ///
 /// # Errors
 /// There is no terminal, or the first request fails.
-pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
+pub(super) async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     if !stream::is_output_read() {
         return Err(Failure::usage(
             "top requires a terminal; use `bookshop-host status --json` in scripts",

@@ -16,7 +16,7 @@ use std::time::Duration;
 mod waterfall;
 
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(super) struct Arguments {
     /// A trace ID, or an ID that its calls mention, such as an order ID; omit to list the latest,
     /// slowest and failed traces
     #[arg(value_name = "ORDER|TRACE")]
@@ -53,7 +53,7 @@ struct Lists {
 ///
 /// # Errors
 /// The host does not respond, or no host has the trace.
-pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
+pub(super) async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let style = Style::of_stdout();
     let Some(id) = &arguments.id else {
         let path = format!("/v1/traces?limit={}", arguments.lines);

@@ -23,7 +23,7 @@ const SHOWN_MAX: usize = 5;
 const SHOWN_CHARACTERS: usize = 200;
 
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(super) struct Arguments {
     /// A running service or one of its interfaces, optionally followed by a dot and a function
     #[arg(value_name = "INTERFACE")]
     target: String,
@@ -57,7 +57,7 @@ struct ValueMismatch {
 /// # Errors
 /// Nothing with this name is running. With `--check`, also fails if a value came back changed or no
 /// function echoes its input.
-pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
+pub(super) async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let client = arguments.api.connect(os).await?;
     let mut functions = Vec::new();
     for callable in chosen(&client.functions().await?, &arguments.target)? {

@@ -11,11 +11,11 @@ use std::path::{Path, PathBuf};
 
 mod bindings;
 mod component;
-pub mod packages;
+pub(crate) mod packages;
 mod show;
 
 #[derive(Debug, Subcommand)]
-pub enum Command {
+pub(super) enum Command {
     /// Show the WASI and platform packages available to services, or write them to a directory
     #[command(
         after_help = "Examples:\n  bookshop-host wit packages\n  bookshop-host wit packages platform\n  bookshop-host wit packages http platform --sync --out wit/deps\n  bookshop-host wit packages ../greeter/wit --out wit/deps"
@@ -51,7 +51,7 @@ const DEPTH_MAX: usize = 8;
 ///
 /// # Errors
 /// A file cannot be read or written, or `--check` finds that the view is out of date.
-pub fn run(command: &Command, os: &Os) -> Result<(), Failure> {
+pub(super) fn run(command: &Command, os: &Os) -> Result<(), Failure> {
     match command {
         Command::Packages(arguments) => show::run(arguments, os),
         Command::Component(arguments) => component::run(arguments, os),

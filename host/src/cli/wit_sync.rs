@@ -18,7 +18,7 @@ const PACKAGES: [&str; 2] = ["platform/", "shop/"];
 
 /// One change needed to bring the view up to date.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Change {
+pub(super) enum Change {
     /// Create or overwrite this file.
     Write {
         /// Path relative to the WIT directory, separated by `/`.
@@ -37,7 +37,7 @@ pub enum Change {
 ///
 /// `files` holds the relative path (separated by `/`) and content of every file in the WIT
 /// directory, including the current view.
-pub fn plan<'a>(files: impl IntoIterator<Item = (&'a str, &'a str)>) -> Vec<Change> {
+pub(super) fn plan<'a>(files: impl IntoIterator<Item = (&'a str, &'a str)>) -> Vec<Change> {
     let wit = files.into_iter().filter(|(path, _)| path.ends_with(".wit"));
     let (present, sources): (BTreeMap<_, _>, BTreeMap<_, _>) =
         wit.partition(|(path, _)| path.starts_with(VIEW));
@@ -69,7 +69,7 @@ pub fn plan<'a>(files: impl IntoIterator<Item = (&'a str, &'a str)>) -> Vec<Chan
 /// Removes `async` before each `func` in a WIT file and prepends the generated-file header.
 /// Preserves comments and layout.
 #[must_use]
-pub fn sync_view(text: &str) -> String {
+pub(crate) fn sync_view(text: &str) -> String {
     let mut view = String::with_capacity(HEADER.len() + text.len());
     view.push_str(HEADER);
     let mut rest = text;

@@ -20,7 +20,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// Name of the read-only token file, in the same directory as the operator token.
-pub const READ_TOKEN_FILE: &str = "read-token";
+pub(crate) const READ_TOKEN_FILE: &str = "read-token";
 const TOKEN_BYTES: usize = 32;
 const ROOT: u32 = 0;
 
@@ -117,7 +117,7 @@ impl Authenticator {
     /// Identifies the clients that need no token, by socket owner. Each pair is a connection's
     /// source and destination address. Call this immediately after accepting, because the client
     /// may close its socket later.
-    pub async fn know(
+    pub(crate) async fn know(
         &self,
         ends: Vec<(SocketAddr, SocketAddr)>,
         os: &Os,

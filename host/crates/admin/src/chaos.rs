@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-pub mod fan_out;
-pub mod kill;
+pub(crate) mod fan_out;
+pub(crate) mod kill;
 
 #[cfg(test)]
 mod tests;
@@ -137,7 +137,7 @@ pub fn faults(admin: &Admin) -> Result<Faults, AdminError> {
 /// # Errors
 /// - [`AdminError::Invalid`]: a link starts at another host, or the fault is invalid.
 /// - [`AdminError::Refused`]: chaos is not enabled.
-pub fn inject(admin: &Admin, injection: &Injection) -> Result<FaultChanges, AdminError> {
+pub(crate) fn inject(admin: &Admin, injection: &Injection) -> Result<FaultChanges, AdminError> {
     admin.chaos.check_enabled()?;
     let fault = injection.fault()?;
     let mut done = FaultChanges::default();

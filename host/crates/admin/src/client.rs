@@ -21,7 +21,7 @@ pub const READY_PATH: &str = "/readyz";
 /// Path for uploading components. The response describes the uploaded component.
 pub const COMPONENTS_PATH: &str = "/v1/control/components";
 /// Media type of a component.
-pub const COMPONENT_MEDIA: &str = "application/wasm";
+pub(crate) const COMPONENT_MEDIA: &str = "application/wasm";
 /// Name of the token file in a host's data directory.
 pub const TOKEN_FILE: &str = "admin-token";
 /// Token length in hexadecimal digits.

@@ -17,7 +17,7 @@ const STRANGERS_EACH_MAX: usize = 16;
 
 /// Tracks the connection slots in use.
 #[derive(Default)]
-pub struct AdminSlots(Mutex<SlotCounts>);
+pub(crate) struct AdminSlots(Mutex<SlotCounts>);
 
 #[derive(Default)]
 struct SlotCounts {
@@ -26,7 +26,7 @@ struct SlotCounts {
 }
 
 /// One connection's slot, released on drop.
-pub struct AdminSlot {
+pub(crate) struct AdminSlot {
     seats: Arc<AdminSlots>,
     /// The client's address while it is unauthenticated.
     stranger: Option<IpAddr>,
@@ -36,7 +36,7 @@ impl AdminSlots {
     /// Reserves a slot for a connection from this address. Returns `None` if the connection must be
     /// closed.
     #[must_use]
-    pub fn enter(self: &Arc<Self>, from: IpAddr, is_known: bool) -> Option<AdminSlot> {
+    pub(crate) fn enter(self: &Arc<Self>, from: IpAddr, is_known: bool) -> Option<AdminSlot> {
         let mut taken = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if is_known {
             taken.operators = Some(taken.operators + 1).filter(|it| *it <= OPERATORS_MAX)?;
@@ -59,7 +59,7 @@ impl AdminSlot {
     /// Moves a newly authenticated connection to the operator pool. Returns `None` if that pool is
     /// full.
     #[must_use]
-    pub fn known(self) -> Option<Self> {
+    pub(crate) fn known(self) -> Option<Self> {
         match self.stranger {
             Some(from) => self.seats.enter(from, true),
             None => Some(self),

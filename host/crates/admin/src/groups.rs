@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::time::Duration;
 
-pub mod changes;
+pub(crate) mod changes;
 mod copies;
 mod slices;
 
@@ -317,7 +317,7 @@ pub async fn members(admin: &Admin, service: &str) -> Result<GroupSummary, Admin
 ///
 /// # Errors
 /// [`AdminError::Refused`]: this host has no participating replica.
-pub async fn members_own(admin: &Admin, service: &str) -> Result<Value, AdminError> {
+pub(crate) async fn members_own(admin: &Admin, service: &str) -> Result<Value, AdminError> {
     replicated(admin, service)?;
     let members = group_here(admin, service)?.members().await;
     let members = members.ok_or_else(|| AdminError::Refused(no_replica(admin, service)))?;
@@ -396,7 +396,7 @@ pub async fn transfer(
 ///
 /// # Errors
 /// See [`transfer`].
-pub async fn transfer_own(
+pub(crate) async fn transfer_own(
     admin: &Admin,
     service: &str,
     transfer: Transfer,

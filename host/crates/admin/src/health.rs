@@ -10,7 +10,7 @@ use http::{Method, StatusCode};
 
 /// A health check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Probe {
+pub(crate) enum Probe {
     /// Checks that the host responds at all.
     Live,
     /// Checks that the host serves everything placed on it.
@@ -20,7 +20,7 @@ pub enum Probe {
 impl Probe {
     /// Returns the health check that matches a request, if any.
     #[must_use]
-    pub fn of(method: &Method, path: &str) -> Option<Self> {
+    pub(crate) fn of(method: &Method, path: &str) -> Option<Self> {
         let is_asked = *method == Method::GET || *method == Method::HEAD;
         match path {
             "/livez" if is_asked => Some(Self::Live),
@@ -31,7 +31,7 @@ impl Probe {
 
     /// Returns the response. Only operators see the reason for a failure.
     #[must_use]
-    pub fn answer(self, admin: &Admin, is_operator: bool) -> (StatusCode, String) {
+    pub(crate) fn answer(self, admin: &Admin, is_operator: bool) -> (StatusCode, String) {
         let missing = match self {
             // A host whose state is no longer safe exits by itself.
             Self::Live => Vec::new(),

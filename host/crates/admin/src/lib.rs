@@ -4,6 +4,8 @@
 //! machines can reach it. [`server`] handles the protocol, and the other modules implement the
 //! operations.
 
+#![warn(unreachable_pub)]
+
 use crate::client::AdminEndpoint;
 use crate::console::Console;
 use crate::parent::Parent;
@@ -38,14 +40,14 @@ pub mod control;
 pub mod data;
 pub mod groups;
 mod health;
-pub mod lifecycle;
-pub mod logs;
+mod lifecycle;
+mod logs;
 mod metrics;
 pub mod parent;
 mod requests;
-pub mod restart;
+mod restart;
 pub mod restart_request;
-pub mod rollback;
+mod rollback;
 mod routes;
 pub mod server;
 pub mod status;

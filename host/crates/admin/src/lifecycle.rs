@@ -12,7 +12,7 @@ const PEER_MARGIN: Duration = Duration::from_secs(2);
 
 /// A lifecycle operation on a service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Change {
+pub(crate) enum Change {
     /// Finish in-flight calls and accept no new ones.
     Stop,
     /// Load the service and accept calls.
@@ -40,7 +40,7 @@ impl Change {
 ///
 /// # Errors
 /// Returns the supervisor's error.
-pub async fn own(admin: &Admin, service: &str, change: Change) -> Result<Value, AdminError> {
+pub(crate) async fn own(admin: &Admin, service: &str, change: Change) -> Result<Value, AdminError> {
     let changed = match change {
         Change::Stop => admin.supervisor.stop(service).await,
         Change::Start => admin.supervisor.start(service).await,
@@ -56,7 +56,11 @@ pub async fn own(admin: &Admin, service: &str, change: Change) -> Result<Value, 
 /// - [`AdminError::NotFound`]: the service is unknown.
 /// - [`AdminError::Refused`]: at least one host failed. The message also lists the hosts that
 ///   succeeded.
-pub async fn everywhere(admin: &Admin, service: &str, change: Change) -> Result<Value, AdminError> {
+pub(crate) async fn everywhere(
+    admin: &Admin,
+    service: &str,
+    change: Change,
+) -> Result<Value, AdminError> {
     let Some(config) = admin.config.service(service) else {
         return Err(supervisor_error(SupervisorError::Unknown(
             service.to_owned(),

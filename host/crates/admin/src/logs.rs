@@ -82,7 +82,10 @@ impl LogFilter {
 /// # Errors
 /// - [`AdminError::Invalid`]: a number or level is invalid.
 /// - [`AdminError::NotFound`]: a service is unknown.
-pub async fn read(admin: &Admin, query: &BTreeMap<String, String>) -> Result<Value, AdminError> {
+pub(crate) async fn read(
+    admin: &Admin,
+    query: &BTreeMap<String, String>,
+) -> Result<Value, AdminError> {
     let wanted = LogFilter::of(admin, query)?;
     let wanted = |line: &LogRecord| wanted.has(line);
     let limit = number(query, "limit")?.and_then(|limit| usize::try_from(limit).ok());

@@ -21,7 +21,7 @@ mod guests;
 mod services;
 
 /// Renders the current metrics.
-pub async fn page(admin: &Admin) -> String {
+pub(crate) async fn page(admin: &Admin) -> String {
     let mut page = Page::default();
     let part = status::own(admin);
     host(&mut page, admin);

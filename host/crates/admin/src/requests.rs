@@ -31,7 +31,10 @@ const BODY_TIMEOUT: Duration = Duration::from_secs(10);
 ///
 /// # Errors
 /// See [`AdminError`].
-pub async fn carry_out(admin: &Admin, request: Request<Incoming>) -> Result<Value, AdminError> {
+pub(crate) async fn carry_out(
+    admin: &Admin,
+    request: Request<Incoming>,
+) -> Result<Value, AdminError> {
     check(&request)?;
     let (path, query) = (
         request.uri().path().to_owned(),

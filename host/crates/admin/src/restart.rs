@@ -13,7 +13,7 @@ const PEER_TIMEOUT: Duration = Duration::from_secs(5);
 /// # Errors
 /// - [`AdminError::NotFound`]: the host is unknown.
 /// - [`AdminError::Refused`]: the host does not respond or cannot restart in place.
-pub async fn host(admin: &Admin, name: &str) -> Result<Value, AdminError> {
+pub(crate) async fn host(admin: &Admin, name: &str) -> Result<Value, AdminError> {
     let Some(host) = admin.config.host(name) else {
         let known: Vec<&str> = admin
             .config

@@ -19,7 +19,10 @@ const BY: &str = "console";
 /// - [`AdminError::NotFound`]: the revision is not retained.
 /// - [`AdminError::Refused`]: the revision is already active, or cannot be applied in the current
 ///   state.
-pub async fn to_revision(admin: &Admin, revision: &str) -> Result<ApplyResponse, AdminError> {
+pub(crate) async fn to_revision(
+    admin: &Admin,
+    revision: &str,
+) -> Result<ApplyResponse, AdminError> {
     let earlier = control::at(admin, revision).await?;
     let current = current(admin).await?;
     put(admin, &current, earlier.config, earlier.components).await
@@ -30,7 +33,7 @@ pub async fn to_revision(admin: &Admin, revision: &str) -> Result<ApplyResponse,
 /// # Errors
 /// - [`AdminError::NotFound`]: the service has no canary.
 /// - [`AdminError::Refused`]: see [`to_revision`].
-pub async fn trial(
+pub(crate) async fn trial(
     admin: &Admin,
     service: &str,
     is_taken: bool,

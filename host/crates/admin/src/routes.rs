@@ -7,11 +7,11 @@ use crate::health::Probe;
 use http::Method;
 
 /// The OpenAPI description of all routes.
-pub const DESCRIPTION: &str = include_str!("openapi.json");
+pub(crate) const DESCRIPTION: &str = include_str!("openapi.json");
 
 /// A method and a path.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Route {
+pub(crate) struct Route {
     /// `GET` or `POST`.
     method: &'static str,
     /// Path pattern. A name in braces matches any segment.
@@ -95,7 +95,7 @@ const ROUTES: &[Route] = &[
 impl Route {
     /// Returns the route that matches a request, if any.
     #[must_use]
-    pub fn of(method: &Method, path: &str) -> Option<&'static Self> {
+    pub(crate) fn of(method: &Method, path: &str) -> Option<&'static Self> {
         let is_meant = |route: &&Self| {
             let (mut asked, mut own) = (path.split('/'), route.path.split('/'));
             route.method == method.as_str()
@@ -110,7 +110,7 @@ impl Route {
 
     /// Returns a path's allowed methods, separated by commas. Empty if the path is unknown.
     #[must_use]
-    pub fn methods(path: &str) -> String {
+    pub(crate) fn methods(path: &str) -> String {
         let known = [Method::GET, Method::POST];
         let known = known.iter().filter(|method| {
             let is_for_all = Probe::of(method, path).is_some() || File::of(method, path).is_some();
@@ -121,7 +121,7 @@ impl Route {
 
     /// Returns the required role.
     #[must_use]
-    pub fn needs(&self) -> Role {
+    pub(crate) fn needs(&self) -> Role {
         match self.kind {
             Kind::Look => Role::Read,
             Kind::Ask | Kind::Change => Role::Operate,
@@ -130,7 +130,7 @@ impl Route {
 
     /// Returns whether the route makes a change.
     #[must_use]
-    pub fn is_change(&self) -> bool {
+    pub(crate) fn is_change(&self) -> bool {
         self.kind == Kind::Change
     }
 }

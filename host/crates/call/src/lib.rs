@@ -3,6 +3,8 @@
 //! Every source of calls creates an [`Invocation`](dispatch::Invocation) and passes it to a
 //! [`Dispatch`](dispatch::Dispatch), which the router implements.
 
+#![warn(unreachable_pub)]
+
 pub mod call_error;
 pub mod dispatch;
 pub mod envelope;

@@ -47,7 +47,7 @@ pub(super) struct IssuedCertificate {
 
 impl Authority {
     /// Creates a new CA for a cluster.
-    pub fn make(cluster: &ClusterName, os: &Os) -> Result<Self, CertificateError> {
+    pub(crate) fn make(cluster: &ClusterName, os: &Os) -> Result<Self, CertificateError> {
         let mut number = [0; 6];
         os.entropy.fill(&mut number);
         // Each CA needs a unique name as well as a unique key, because revocation lists are looked
@@ -74,7 +74,7 @@ impl Authority {
     ///
     /// # Errors
     /// A file is unreadable or invalid.
-    pub fn read_all(folder: &CertificateDirectory) -> Result<Vec<Self>, CertificateError> {
+    pub(crate) fn read_all(folder: &CertificateDirectory) -> Result<Vec<Self>, CertificateError> {
         let text = |path: &Path| {
             let content = folder.read(path)?.unwrap_or_default();
             String::from_utf8(content).map_err(|_| unusable(path, "is not valid UTF-8"))
@@ -111,23 +111,23 @@ impl Authority {
     }
 
     /// Returns the CA's display name.
-    pub fn name(&self) -> &str {
+    pub(crate) fn name(&self) -> &str {
         &self.facts.common_name
     }
 
     /// Returns the private key as PEM, if it is available.
-    pub fn key_pem(&self) -> Option<String> {
+    pub(crate) fn key_pem(&self) -> Option<String> {
         self.key.as_ref().map(KeyPair::serialize_pem)
     }
 
     /// Returns whether the CA can sign.
-    pub fn has_key(&self) -> bool {
+    pub(crate) fn has_key(&self) -> bool {
         self.key.is_some()
     }
 
     /// Generates a key and signs a certificate for it that also lists `addresses`. The certificate
     /// is valid for `days` or until this CA expires, whichever is shorter.
-    pub fn issue(
+    pub(crate) fn issue(
         &self,
         who: &Identity,
         addresses: &[IpAddr],
@@ -165,7 +165,7 @@ impl Authority {
 
     /// Returns a signed revocation list with the entries of `list` plus `serial`. Entries for
     /// certificates that must have expired are dropped.
-    pub fn revoke(
+    pub(crate) fn revoke(
         &self,
         list: Option<&List>,
         serial: &[u8],

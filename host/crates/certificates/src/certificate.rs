@@ -33,7 +33,7 @@ impl CertificateInfo {
     ///
     /// # Errors
     /// The bytes are not a valid certificate. The message is a noun phrase that follows "holds".
-    pub fn read(certificate: &CertificateDer<'_>) -> Result<Self, String> {
+    pub(crate) fn read(certificate: &CertificateDer<'_>) -> Result<Self, String> {
         let (rest, parsed) = X509Certificate::from_der(certificate)
             .map_err(|_| "data that is not a certificate".to_owned())?;
         if !rest.is_empty() {

@@ -31,32 +31,32 @@ pub(super) struct CertificateDirectory {
 }
 
 impl CertificateDirectory {
-    pub fn new(path: &Path, disk: Arc<dyn Disk>) -> Self {
+    pub(crate) fn new(path: &Path, disk: Arc<dyn Disk>) -> Self {
         Self {
             path: path.to_owned(),
             disk,
         }
     }
 
-    pub fn authority(&self) -> PathBuf {
+    pub(crate) fn authority(&self) -> PathBuf {
         self.path.join(AUTHORITY)
     }
 
-    pub fn authority_key(&self) -> PathBuf {
+    pub(crate) fn authority_key(&self) -> PathBuf {
         self.path.join(AUTHORITY_KEY)
     }
 
-    pub fn revoked(&self) -> PathBuf {
+    pub(crate) fn revoked(&self) -> PathBuf {
         self.path.join(REVOKED)
     }
 
     /// Returns the path of a holder's certificate.
-    pub fn certificate(&self, who: &Identity) -> PathBuf {
+    pub(crate) fn certificate(&self, who: &Identity) -> PathBuf {
         self.file(who, CERTIFICATE_ENDING)
     }
 
     /// Returns the path of a holder's private key.
-    pub fn key(&self, who: &Identity) -> PathBuf {
+    pub(crate) fn key(&self, who: &Identity) -> PathBuf {
         self.file(who, KEY_ENDING)
     }
 
@@ -72,7 +72,7 @@ impl CertificateDirectory {
     ///
     /// # Errors
     /// [`CertificateError::ReservedName`].
-    pub fn check_name(who: &Identity) -> Result<(), CertificateError> {
+    pub(crate) fn check_name(who: &Identity) -> Result<(), CertificateError> {
         let file = format!("{}{CERTIFICATE_ENDING}", who.name);
         let reason = if file.ends_with(KEY_ENDING) {
             "that suffix is reserved for key files"
@@ -93,7 +93,7 @@ impl CertificateDirectory {
     ///
     /// # Errors
     /// The directory is unreadable. A missing directory counts as empty.
-    pub fn names(&self, role: Role) -> Result<Vec<String>, CertificateError> {
+    pub(crate) fn names(&self, role: Role) -> Result<Vec<String>, CertificateError> {
         let folder = match role {
             Role::Host => self.path.clone(),
             Role::Client => self.path.join(CLIENTS),
@@ -121,7 +121,7 @@ impl CertificateDirectory {
     ///
     /// # Errors
     /// The file exists but is unreadable.
-    pub fn read(&self, path: &Path) -> Result<Option<Vec<u8>>, CertificateError> {
+    pub(crate) fn read(&self, path: &Path) -> Result<Option<Vec<u8>>, CertificateError> {
         match self.disk.read(path) {
             Ok(content) => Ok(Some(content)),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
@@ -136,7 +136,7 @@ impl CertificateDirectory {
     ///
     /// # Errors
     /// The write failed. The old contents are intact.
-    pub fn write(&self, path: &Path, content: &str) -> Result<(), CertificateError> {
+    pub(crate) fn write(&self, path: &Path, content: &str) -> Result<(), CertificateError> {
         self.disk
             .write_atomic(path, content.as_bytes())
             .map_err(|source| write_error(path, source))
@@ -146,7 +146,7 @@ impl CertificateDirectory {
     ///
     /// # Errors
     /// The write failed. The old contents are intact.
-    pub fn write_private(&self, path: &Path, content: &str) -> Result<(), CertificateError> {
+    pub(crate) fn write_private(&self, path: &Path, content: &str) -> Result<(), CertificateError> {
         self.disk
             .write_private(path, content.as_bytes())
             .map_err(|source| write_error(path, source))
@@ -156,7 +156,7 @@ impl CertificateDirectory {
     ///
     /// # Errors
     /// The removal failed.
-    pub fn remove(&self, path: &Path) -> Result<(), CertificateError> {
+    pub(crate) fn remove(&self, path: &Path) -> Result<(), CertificateError> {
         match self.disk.remove(path) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(write_error(path, error)),
             Ok(()) | Err(_) => Ok(()),

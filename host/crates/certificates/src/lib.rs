@@ -9,6 +9,8 @@
 //! This module owns no connections. `transport` and `api` use its TLS configurations, and `run`
 //! calls [`prepare`].
 
+#![warn(unreachable_pub)]
+
 use std::io;
 use std::path::PathBuf;
 

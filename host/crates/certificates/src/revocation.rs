@@ -25,7 +25,7 @@ impl List {
     ///
     /// # Errors
     /// A list is invalid. The message is meant to follow the file name.
-    pub fn read_all(content: &[u8]) -> Result<Vec<Self>, String> {
+    pub(crate) fn read_all(content: &[u8]) -> Result<Vec<Self>, String> {
         let text = std::str::from_utf8(content).map_err(|_| "is not valid UTF-8".to_owned())?;
         let lists: Vec<_> = pem::blocks(text, "X509 CRL");
         if lists.is_empty() {
@@ -61,7 +61,7 @@ impl List {
     }
 
     /// Returns whether the list's signature verifies against this encoded public key.
-    pub fn is_signed_by(&self, public_key: &[u8]) -> bool {
+    pub(crate) fn is_signed_by(&self, public_key: &[u8]) -> bool {
         let Ok((_, list)) = CertificateRevocationList::from_der(&self.der) else {
             return false;
         };
@@ -70,7 +70,7 @@ impl List {
     }
 
     /// Returns whether the list revokes this certificate.
-    pub fn has(&self, issuer: &[u8], serial: &[u8]) -> bool {
+    pub(crate) fn has(&self, issuer: &[u8], serial: &[u8]) -> bool {
         self.issuer == issuer && self.revoked.iter().any(|(revoked, _)| revoked == serial)
     }
 }

@@ -8,7 +8,7 @@ use sha2::{Digest, Sha256};
 use super::error::InvalidValue;
 
 /// Prefix that distinguishes a reference from a path in a cluster file.
-pub const SCHEME: &str = "oci://";
+pub(crate) const SCHEME: &str = "oci://";
 const SHA256: &str = "sha256:";
 /// The default tag.
 const LATEST: &str = "latest";

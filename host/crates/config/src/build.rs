@@ -49,7 +49,7 @@ const OF_COMMANDS: [&str; 4] = ["output", "folder", "watch", "install"];
 
 impl RawBuild {
     /// Reads the section. Reports the problem and returns `None` if it is invalid.
-    pub fn read(section: Section<'_>) -> Option<Self> {
+    pub(crate) fn read(section: Section<'_>) -> Option<Self> {
         let cargo = section.text("cargo", package);
         let command = section.text("command", not_empty);
         let output = section.text("output", path::file);
@@ -110,7 +110,7 @@ impl RawBuild {
 
     /// Returns the output path relative to the cluster file's directory, if the build specifies
     /// one.
-    pub fn wasm(&self) -> Option<String> {
+    pub(crate) fn wasm(&self) -> Option<String> {
         match self {
             Self::Cargo(_) => None,
             Self::Command(it) if it.folder == "." => Some(it.output.clone()),
@@ -122,7 +122,7 @@ impl RawBuild {
     }
 
     /// Resolves the paths against `config`, the cluster file's directory.
-    pub fn complete(self, config: &Path) -> Build {
+    pub(crate) fn complete(self, config: &Path) -> Build {
         match self {
             Self::Cargo(package) => Build::Cargo(package.value),
             Self::Command(raw) => {

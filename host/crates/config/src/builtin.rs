@@ -35,7 +35,7 @@ pub struct Code {
 }
 
 /// The component that stores the cluster's state: `components/platform/control`.
-pub static REGISTRY: Code = Code {
+pub(crate) static REGISTRY: Code = Code {
     name: CONTROL,
     bytes: bookshop_embedded::CONTROL,
     file: OnceLock::new(),

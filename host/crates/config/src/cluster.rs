@@ -59,7 +59,7 @@ pub struct Cluster {
 }
 
 /// Minimum heartbeats per election timeout, so that one late heartbeat does not depose a leader.
-pub const HEARTBEATS_MIN: u32 = 5;
+pub(crate) const HEARTBEATS_MIN: u32 = 5;
 
 impl Cluster {
     /// Reads the section. Reports the problem and returns `None` if the name is missing or invalid.

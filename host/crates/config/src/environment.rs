@@ -33,7 +33,7 @@ pub(super) struct RawGuestEnvironment {
 }
 
 impl RawGuestEnvironment {
-    pub fn read(section: &Section<'_>) -> Self {
+    pub(crate) fn read(section: &Section<'_>) -> Self {
         let env = Settings::read(section, "env");
         if let Some(place) = section.place_if_present("env") {
             for name in env.names().filter(|name| !is_variable(name)) {
@@ -51,7 +51,7 @@ impl RawGuestEnvironment {
     }
 
     /// Resolves the paths against `folder`, the cluster file's directory.
-    pub fn complete(mut self, folder: &Path) -> GuestEnvironment {
+    pub(crate) fn complete(mut self, folder: &Path) -> GuestEnvironment {
         let at = |path: LocatedValue<String>| path::at(folder, &path.value);
         GuestEnvironment {
             env_secrets: self.env.secrets(folder),

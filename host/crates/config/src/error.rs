@@ -124,7 +124,7 @@ pub(super) struct Report<'a> {
 }
 
 impl<'a> Report<'a> {
-    pub fn new(file: &'a Path, text: &'a str) -> Self {
+    pub(crate) fn new(file: &'a Path, text: &'a str) -> Self {
         Self {
             file,
             text,
@@ -133,7 +133,7 @@ impl<'a> Report<'a> {
     }
 
     /// Records a problem. The message has the form "problem; fix".
-    pub fn add(&self, place: &KeyLocation, message: impl Into<String>) {
+    pub(crate) fn add(&self, place: &KeyLocation, message: impl Into<String>) {
         let (line, column) = self.position(place.span.start);
         self.problems.borrow_mut().push(Problem {
             file: self.file.to_owned(),
@@ -145,12 +145,12 @@ impl<'a> Report<'a> {
     }
 
     /// Returns the line number of a location, starting at 1.
-    pub fn line(&self, place: &KeyLocation) -> usize {
+    pub(crate) fn line(&self, place: &KeyLocation) -> usize {
         self.position(place.span.start).0
     }
 
     /// Returns the source text of a span, truncated to fit in a message.
-    pub fn source(&self, span: &Range<usize>) -> String {
+    pub(crate) fn source(&self, span: &Range<usize>) -> String {
         /// Longer values would hide the message around them.
         const CHARACTERS_MAX: usize = 48;
         let first = self
@@ -171,7 +171,7 @@ impl<'a> Report<'a> {
     ///
     /// # Errors
     /// All recorded problems, in file order.
-    pub fn finish(&self) -> Result<(), ConfigError> {
+    pub(crate) fn finish(&self) -> Result<(), ConfigError> {
         let mut problems = self.problems.take();
         if problems.is_empty() {
             return Ok(());

@@ -63,7 +63,7 @@ pub(super) struct RawHost {
 }
 
 impl RawHost {
-    pub fn read(section: Section<'_>) -> Self {
+    pub(crate) fn read(section: Section<'_>) -> Self {
         let name = section.text("name", str::parse::<HostName>);
         let section = match &name {
             Some(name) => section.renamed(name.value.as_str()),
@@ -131,21 +131,21 @@ impl RawHost {
     }
 
     /// Returns the addresses that parsed successfully.
-    pub fn addresses(&self) -> impl Iterator<Item = &LocatedValue<SocketAddr>> {
+    pub(crate) fn addresses(&self) -> impl Iterator<Item = &LocatedValue<SocketAddr>> {
         [&self.http, &self.peer, &self.api, &self.admin]
             .into_iter()
             .flatten()
     }
 
     /// Returns whether `address` is this host's admin address.
-    pub fn is_admin(&self, address: &LocatedValue<SocketAddr>) -> bool {
+    pub(crate) fn is_admin(&self, address: &LocatedValue<SocketAddr>) -> bool {
         self.admin
             .as_ref()
             .is_some_and(|admin| std::ptr::eq(admin, address))
     }
 
     /// Returns the host, or `None` if any part failed to parse.
-    pub fn complete(self) -> Option<Host> {
+    pub(crate) fn complete(self) -> Option<Host> {
         Some(Host {
             name: self.name?.value,
             http: self.http?.value,

@@ -6,12 +6,14 @@
 //!
 //! [`reference`] describes every key, and all keys are read through it.
 
+#![warn(unreachable_pub)]
+
 use std::io;
 use std::path::{Component, Path, PathBuf};
 
 use toml::de::DeTable;
 
-pub mod artifact;
+mod artifact;
 mod build;
 pub mod builtin;
 mod callers;

@@ -17,7 +17,7 @@ impl Scale {
     ///
     /// # Errors
     /// The text is not a number with a unit. Holds a suggested correction, if one is likely.
-    pub fn parse(&self, text: &str) -> Result<u64, Option<String>> {
+    pub(crate) fn parse(&self, text: &str) -> Result<u64, Option<String>> {
         let digits_end = text
             .find(|character: char| !character.is_ascii_digit())
             .unwrap_or(text.len());
@@ -31,7 +31,7 @@ impl Scale {
     }
 
     /// Formats `amount` in the largest unit that divides it exactly.
-    pub fn format(&self, amount: u64) -> String {
+    pub(crate) fn format(&self, amount: u64) -> String {
         let fitting =
             |&&(_, factor): &&(&str, u64)| amount.is_multiple_of(factor) && amount >= factor;
         let (unit, factor) = self

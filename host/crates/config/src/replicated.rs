@@ -127,7 +127,7 @@ pub(super) struct RawReplicated {
 }
 
 impl RawReplicated {
-    pub fn read(section: Section<'_>) -> Self {
+    pub(crate) fn read(section: Section<'_>) -> Self {
         let replicas = section.number("replicas", replicas);
         let queries = read_functions(&section, "queries");
         let queries: Vec<Query> = queries.into_iter().map(|at| at.value).collect();
@@ -148,7 +148,7 @@ impl RawReplicated {
     }
 
     /// Reads the replica count from a store's section, and takes all other settings from `rest`.
-    pub fn of_store(section: &Section<'_>, rest: Replicated) -> Self {
+    pub(crate) fn of_store(section: &Section<'_>, rest: Replicated) -> Self {
         let replicas = section.number("replicas", replicas);
         Self {
             place: section.place.clone(),
@@ -158,7 +158,7 @@ impl RawReplicated {
     }
 
     /// Returns `None` if a part failed to parse, which has already been reported.
-    pub fn complete(self) -> Option<Replicated> {
+    pub(crate) fn complete(self) -> Option<Replicated> {
         Some(Replicated {
             replicas: self.replicas?,
             ..self.rest

@@ -47,7 +47,7 @@ pub(super) struct Settings {
 
 impl Settings {
     /// Reads the table `key`.
-    pub fn read(section: &Section<'_>, key: &str) -> Self {
+    pub(crate) fn read(section: &Section<'_>, key: &str) -> Self {
         let mut settings = Self::default();
         let secret = |value: &DeValue<'_>| {
             secret(value).ok_or("write a quoted string, or a source that each host reads: { file = \"secrets/token\" } or { env = \"TOKEN\" }")
@@ -62,12 +62,12 @@ impl Settings {
     }
 
     /// Returns the names of all settings, including secrets.
-    pub fn names(&self) -> impl Iterator<Item = &String> {
+    pub(crate) fn names(&self) -> impl Iterator<Item = &String> {
         self.texts.keys().chain(self.secrets.keys())
     }
 
     /// Takes the secrets, with paths resolved against `folder`.
-    pub fn secrets(&mut self, folder: &Path) -> BTreeMap<String, Secret> {
+    pub(crate) fn secrets(&mut self, folder: &Path) -> BTreeMap<String, Secret> {
         let secrets = std::mem::take(&mut self.secrets).into_iter();
         secrets
             .map(|(name, secret)| (name, secret.below(folder)))

@@ -39,7 +39,7 @@ pub(super) struct Section<'a> {
 
 impl<'a> Section<'a> {
     /// Creates the section for the top level of the file.
-    pub fn root(report: &'a Report<'a>, table: &'a DeTable<'a>) -> Self {
+    pub(crate) fn root(report: &'a Report<'a>, table: &'a DeTable<'a>) -> Self {
         Self::new(
             report,
             String::new(),
@@ -52,7 +52,7 @@ impl<'a> Section<'a> {
     }
 
     /// Creates the section for a documented table that the file omits.
-    pub fn empty(report: &'a Report<'a>, documented: &str) -> Self {
+    pub(crate) fn empty(report: &'a Report<'a>, documented: &str) -> Self {
         Self::new(
             report,
             documented.to_owned(),
@@ -80,12 +80,12 @@ impl<'a> Section<'a> {
     }
 
     /// Reports a problem at `place`.
-    pub fn problem(&self, place: &KeyLocation, message: impl Into<String>) {
+    pub(crate) fn problem(&self, place: &KeyLocation, message: impl Into<String>) {
         self.report.add(place, message);
     }
 
     /// Returns the table at `name`, or an empty section if it was omitted.
-    pub fn child(&self, name: &str) -> Self {
+    pub(crate) fn child(&self, name: &str) -> Self {
         let (documented, place) = (
             join(&self.documented, name),
             self.place_of(name, self.place.span.clone()),
@@ -95,7 +95,7 @@ impl<'a> Section<'a> {
     }
 
     /// Returns the table at `name`, if present.
-    pub fn optional_child(&self, name: &str) -> Option<Self> {
+    pub(crate) fn optional_child(&self, name: &str) -> Option<Self> {
         let (doc, place, value) = self.value(name)?;
         let table = self.as_table(doc.kind, &place, value)?;
         Some(Self::new(
@@ -107,12 +107,12 @@ impl<'a> Section<'a> {
     }
 
     /// Returns whether the key is present, with a value of any type.
-    pub fn has(&self, name: &str) -> bool {
+    pub(crate) fn has(&self, name: &str) -> bool {
         self.table.is_some_and(|table| table.contains_key(name))
     }
 
     /// Returns the `[[name]]` tables in file order.
-    pub fn children(&self, name: &str) -> Vec<Self> {
+    pub(crate) fn children(&self, name: &str) -> Vec<Self> {
         let Some((doc, place, value)) = self.value(name) else {
             return Vec::new();
         };
@@ -138,7 +138,7 @@ impl<'a> Section<'a> {
 
     /// Returns the `[name.…]` tables, whose names the file chooses. `called` is their placeholder
     /// in the reference. An invalid name is reported and returned as `None`.
-    pub fn named<T: FromStr<Err = InvalidValue>>(
+    pub(crate) fn named<T: FromStr<Err = InvalidValue>>(
         &self,
         name: &'static str,
         called: &str,
@@ -172,7 +172,7 @@ impl<'a> Section<'a> {
     }
 
     /// Identifies the section by name instead of by list position: `host.alpha`.
-    pub fn renamed(mut self, name: &str) -> Self {
+    pub(crate) fn renamed(mut self, name: &str) -> Self {
         self.place.key = join(&self.place.key, name);
         self
     }
@@ -181,7 +181,7 @@ impl<'a> Section<'a> {
     ///
     /// # Panics
     /// A documented key was never read, so the reference and the reader disagree.
-    pub fn finish(self) {
+    pub(crate) fn finish(self) {
         let Some(table) = self.table else { return };
         let asked = self.asked.borrow();
         let known: Vec<&str> = self.known();

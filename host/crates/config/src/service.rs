@@ -238,11 +238,11 @@ fn noun(store: Option<&Store>) -> &'static str {
 
 impl RawService {
     /// Returns the section's name in the file: `service` or `store`.
-    pub fn noun(&self) -> &'static str {
+    pub(crate) fn noun(&self) -> &'static str {
         noun(self.store.as_ref())
     }
 
-    pub fn read(name: Option<ServiceName>, section: Section<'_>) -> Self {
+    pub(crate) fn read(name: Option<ServiceName>, section: Section<'_>) -> Self {
         let build = section.optional_child("build");
         let makes_output = build
             .as_ref()
@@ -297,7 +297,7 @@ impl RawService {
 
     /// Builds the service for a cluster with the hosts `all`. Returns `None` if any part failed to
     /// parse.
-    pub fn complete(
+    pub(crate) fn complete(
         mut self,
         folder: &Path,
         all: &[HostName],

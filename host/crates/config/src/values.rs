@@ -35,7 +35,7 @@ fn machine(text: &str) -> Option<(SocketAddr, Option<String>)> {
 
 impl<'a> Section<'a> {
     /// Reads a string with `parse`. Returns `None` if it is omitted or invalid.
-    pub fn text<T>(
+    pub(crate) fn text<T>(
         &self,
         name: &str,
         parse: impl FnOnce(&str) -> Result<T, InvalidValue>,
@@ -57,7 +57,7 @@ impl<'a> Section<'a> {
 
     /// Reads a string with `parse`. If it is omitted or invalid, returns the default, located at
     /// the section header.
-    pub fn text_or_default<T>(
+    pub(crate) fn text_or_default<T>(
         &self,
         name: &str,
         parse: impl Fn(&str) -> Result<T, InvalidValue>,
@@ -72,7 +72,7 @@ impl<'a> Section<'a> {
     }
 
     /// Reads a socket address.
-    pub fn address(&self, name: &str) -> Option<LocatedValue<SocketAddr>> {
+    pub(crate) fn address(&self, name: &str) -> Option<LocatedValue<SocketAddr>> {
         self.text(name, |text| {
             // A host name or a bare port usually means this machine.
             let port = text
@@ -89,7 +89,7 @@ impl<'a> Section<'a> {
 
     /// Reads a socket address or a machine name with a port. For a name, returns the wildcard
     /// address with that port, and the name.
-    pub fn address_or_name(
+    pub(crate) fn address_or_name(
         &self,
         name: &str,
     ) -> Option<LocatedValue<(SocketAddr, Option<String>)>> {
@@ -111,17 +111,17 @@ impl<'a> Section<'a> {
     }
 
     /// Reads a size in bytes, or its default.
-    pub fn size(&self, name: &str) -> u64 {
+    pub(crate) fn size(&self, name: &str) -> u64 {
         self.ranged(name, size::parse)
     }
 
     /// Reads a duration, or its default.
-    pub fn duration(&self, name: &str) -> Duration {
+    pub(crate) fn duration(&self, name: &str) -> Duration {
         self.ranged(name, duration::parse)
     }
 
     /// Reads an integer, or its default. `T` must cover the range in the reference.
-    pub fn count<T: TryFrom<i128>>(&self, name: &str) -> T {
+    pub(crate) fn count<T: TryFrom<i128>>(&self, name: &str) -> T {
         let count = self.ranged(name, |text| {
             text.parse::<i128>()
                 .map_err(|_| Kind::Count.mistyped(text, None))
@@ -133,7 +133,7 @@ impl<'a> Section<'a> {
 
     /// Reads an integer that a range cannot describe, using `parse`. Returns `None` if it is
     /// omitted or invalid.
-    pub fn number<T>(
+    pub(crate) fn number<T>(
         &self,
         name: &str,
         parse: impl FnOnce(i128) -> Result<T, InvalidValue>,
@@ -154,7 +154,7 @@ impl<'a> Section<'a> {
     }
 
     /// Reads a boolean, or its default.
-    pub fn boolean(&self, name: &str) -> bool {
+    pub(crate) fn boolean(&self, name: &str) -> bool {
         let documented = || self.default(name) == "true";
         let Some((doc, place, value)) = self.value(name) else {
             return documented();
@@ -167,13 +167,13 @@ impl<'a> Section<'a> {
     }
 
     /// Returns the key's location if it is present.
-    pub fn place_if_present(&self, name: &str) -> Option<KeyLocation> {
+    pub(crate) fn place_if_present(&self, name: &str) -> Option<KeyLocation> {
         self.value(name).map(|(_, place, _)| place)
     }
 
     /// Reads a list of strings, each with `parse`. Returns `None` if the key is omitted or is not a
     /// list.
-    pub fn list<T>(
+    pub(crate) fn list<T>(
         &self,
         name: &str,
         parse: impl Fn(&str) -> Result<T, InvalidValue>,
@@ -217,14 +217,14 @@ impl<'a> Section<'a> {
     }
 
     /// Returns whether the key's value is a string rather than a list.
-    pub fn is_text(&self, name: &str) -> bool {
+    pub(crate) fn is_text(&self, name: &str) -> bool {
         self.value(name)
             .is_some_and(|(_, _, value)| value.get_ref().is_str())
     }
 
     /// Reads a table of strings with arbitrary keys, empty if omitted. A value that is a table is
     /// parsed by `or`, whose error describes the accepted forms.
-    pub fn texts_or<T>(
+    pub(crate) fn texts_or<T>(
         &self,
         name: &str,
         or: impl Fn(&DeValue<'a>) -> Result<T, &'static str>,
@@ -261,7 +261,7 @@ impl<'a> Section<'a> {
     }
 
     /// Reads a table of strings with arbitrary keys, each with `parse`. Empty if omitted.
-    pub fn texts<T>(
+    pub(crate) fn texts<T>(
         &self,
         name: &str,
         parse: impl Fn(&str) -> Result<T, InvalidValue>,

@@ -8,6 +8,8 @@
 //! active revision. If `control` loses its quorum, services keep running and only applying a file
 //! fails.
 
+#![warn(unreachable_pub)]
+
 pub mod code;
 pub mod components;
 pub mod difference;

@@ -69,7 +69,7 @@ pub struct Origin {
 struct Stopped;
 
 /// Bootstraps a replica, without a timeout. Returns `None` if the host stops first.
-pub async fn boot(parts: &mut TaskDependencies) -> Result<Option<Boot>, MemberError> {
+pub(crate) async fn boot(parts: &mut TaskDependencies) -> Result<Option<Boot>, MemberError> {
     let Ok(identity) = until_member(parts).await else {
         return Ok(None);
     };

@@ -46,7 +46,7 @@ impl Causes {
     }
 
     /// Makes the call that delivers a message continue the originating trace.
-    pub fn continue_trace(&self, message: MessageId, envelope: &mut Envelope) {
+    pub(crate) fn continue_trace(&self, message: MessageId, envelope: &mut Envelope) {
         let causes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(cause) = causes.get(&message.index) {
             envelope.trace_id = cause.trace_id;

@@ -17,7 +17,7 @@ use tokio::sync::{mpsc, oneshot};
 const LOOK: Duration = Duration::from_millis(250);
 
 /// Inputs of the checkpoint task.
-pub struct Checkpoints {
+pub(crate) struct Checkpoints {
     /// The state store to write to.
     pub store: Store,
     /// The log being checkpointed.
@@ -39,7 +39,7 @@ pub struct Checkpoints {
 }
 
 /// Runs checkpoints until the future is dropped.
-pub async fn run(mut checkpoints: Checkpoints) {
+pub(crate) async fn run(mut checkpoints: Checkpoints) {
     let clock = std::sync::Arc::clone(&checkpoints.os.clock);
     let mut last = clock.monotonic();
     let mut saved = 0;

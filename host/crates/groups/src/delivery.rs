@@ -103,7 +103,7 @@ fn give_up(services: &Services, sender: &str, target: &str, error: &CallError) {
 }
 
 /// Attempts one delivery. Returns `None` if the message should be retried.
-pub async fn attempt(
+pub(crate) async fn attempt(
     services: Arc<Services>,
     dispatch: Arc<dyn Dispatch>,
     sender: Arc<str>,

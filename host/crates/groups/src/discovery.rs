@@ -147,12 +147,12 @@ impl Registry {
     }
 
     /// Records why a replica does not run yet.
-    pub fn set_waiting(&self, service: &str, reason: Option<String>) {
+    pub(crate) fn set_waiting(&self, service: &str, reason: Option<String>) {
         self.with(service, |entry| entry.waiting = reason);
     }
 
     /// Records which hosts have a replica of another founding.
-    pub fn set_conflicts(&self, service: &str, hosts: &BTreeSet<HostName>) {
+    pub(crate) fn set_conflicts(&self, service: &str, hosts: &BTreeSet<HostName>) {
         let hosts = hosts.iter().map(ToString::to_string).collect();
         self.with(service, |entry| entry.conflicts = hosts);
     }
@@ -232,7 +232,7 @@ impl Registry {
     }
 
     /// Records the members of a service's group.
-    pub fn has_members(&self, service: &str, roster: &Roster) {
+    pub(crate) fn has_members(&self, service: &str, roster: &Roster) {
         self.with(service, |entry| {
             let members = roster.hosts.iter();
             entry.told.members = members.map(|(id, host)| (*id, host.to_string())).collect();
@@ -242,7 +242,7 @@ impl Registry {
     }
 
     /// Records the hash of a replica's state as of entry `index`.
-    pub fn has_hash(&self, service: &str, index: u64, hash: &str) {
+    pub(crate) fn has_hash(&self, service: &str, index: u64, hash: &str) {
         self.with(service, |entry| {
             entry.told.hashes.insert(index, hash.to_owned());
             while entry.told.hashes.len() > HASHES_MAX {

@@ -11,20 +11,22 @@
 //! threads, against [published](bookshop_replica::published) state. With several replicas, they first
 //! request a read index from the group.
 
+#![warn(unreachable_pub)]
+
 pub mod backlog;
 pub mod backup;
-pub mod bootstrap;
-pub mod causes;
-pub mod checkpoint;
+mod bootstrap;
+mod causes;
+mod checkpoint;
 pub mod consensus;
-pub mod delivery;
+mod delivery;
 pub mod discovery;
-pub mod journal;
+mod journal;
 pub mod offline;
 pub mod recovery;
 pub mod replica_task;
 pub mod run;
 pub mod snapshots;
-pub mod threads;
+mod threads;
 
 pub use recovery::{Options, RecoveredReplicas, RecoveryError, RunningGroups};

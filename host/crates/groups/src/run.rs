@@ -17,7 +17,7 @@ use std::sync::Arc;
 use wasmtime::component::Val;
 
 /// The interface that the host calls when a timer fires.
-pub const TIMER_HANDLER: &str = "bookshop:platform/timer-handler@0.1";
+pub(crate) const TIMER_HANDLER: &str = "bookshop:platform/timer-handler@0.1";
 const ON_TIMER: &str = "on-timer";
 /// The interface that the host calls with the result of an outbox message.
 pub const OUTBOX_HANDLER: &str = "bookshop:platform/outbox-handler@0.1";

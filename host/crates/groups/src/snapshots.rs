@@ -88,7 +88,7 @@ impl Pins {
     /// Returns whether a replica is fetching a snapshot of the service, or did so recently and may
     /// still be catching up.
     #[must_use]
-    pub fn is_fetched(&self, service: &str) -> bool {
+    pub(crate) fn is_fetched(&self, service: &str) -> bool {
         let kept = self.kept();
         let mut pins = kept.get(service).into_iter().flatten();
         pins.any(|pin| pin.is_fetched)

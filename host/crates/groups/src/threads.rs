@@ -15,7 +15,7 @@ const CORES_MIN: usize = 4;
 /// Returns the number of threads for `groups` groups on `cores` cores. `configured` is
 /// `cluster.state-threads`.
 #[must_use]
-pub fn count(configured: u32, cores: usize, groups: usize) -> usize {
+pub(crate) fn count(configured: u32, cores: usize, groups: usize) -> usize {
     let wanted = match configured {
         0 if cores < CORES_MIN => 1,
         0 => cores.min(THREADS_MAX),
@@ -26,7 +26,7 @@ pub fn count(configured: u32, cores: usize, groups: usize) -> usize {
 
 /// All state threads except the first. Dropping this stops them, whatever they are running.
 #[derive(Default)]
-pub struct ExtraThreads {
+pub(crate) struct ExtraThreads {
     stops: Vec<oneshot::Sender<()>>,
     threads: Vec<JoinHandle<()>>,
 }
@@ -36,7 +36,7 @@ impl ExtraThreads {
     ///
     /// # Errors
     /// The operating system cannot start a thread or runtime.
-    pub fn start(count: usize) -> io::Result<(Self, Vec<Spawner>)> {
+    pub(crate) fn start(count: usize) -> io::Result<(Self, Vec<Spawner>)> {
         let (mut others, mut lanes) = (Self::default(), Vec::new());
         for number in 0..count {
             let runtime = task::runtime()?;
@@ -53,7 +53,7 @@ impl ExtraThreads {
     }
 
     /// Stops the threads and waits for them to exit.
-    pub fn join(self) {
+    pub(crate) fn join(self) {
         drop(self.stops);
         for thread in self.threads {
             // A panicked thread has already printed its message.

@@ -27,8 +27,8 @@ use http_body_util::Full;
 use std::sync::Arc;
 use wasmtime::component::Val;
 
-pub mod encoding;
-pub mod error;
+mod encoding;
+mod error;
 pub mod server;
 
 mod body;

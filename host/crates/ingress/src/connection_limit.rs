@@ -123,7 +123,7 @@ impl ConnectionSlot {
     }
 
     /// Resolves when the connection is evicted, which happens only while it is idle.
-    pub async fn has_to_leave(&self) {
+    pub(crate) async fn has_to_leave(&self) {
         loop {
             self.place.asked_to_leave.notified().await;
             // A request may have arrived at the same moment.

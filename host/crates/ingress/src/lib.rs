@@ -1,6 +1,8 @@
 //! Requests from outside the cluster: HTTP for services that handle it, and `api` for clients that
 //! call any function.
 
+#![warn(unreachable_pub)]
+
 pub mod accept_loop;
 pub mod api;
 pub mod connection_limit;

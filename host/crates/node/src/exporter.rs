@@ -31,7 +31,7 @@ const RETRY_FOR: Duration = Duration::from_secs(300);
 const WARN_EVERY: Duration = Duration::from_secs(300);
 
 /// The task that exports a host's traces.
-pub struct Exporter {
+pub(crate) struct Exporter {
     settings: Settings,
     resource: message::Resource,
     client: Client,
@@ -47,7 +47,7 @@ pub struct Exporter {
 impl Exporter {
     /// Returns `None` if no collector is configured, or if the environment disables export.
     #[must_use]
-    pub fn new(
+    pub(crate) fn new(
         config: &Config,
         host: &HostName,
         traces: &Arc<Traces>,
@@ -91,7 +91,7 @@ impl Exporter {
     }
 
     /// Exports until the host stops, then flushes the queue.
-    pub async fn run(mut self) {
+    pub(crate) async fn run(mut self) {
         loop {
             self.traces.gather();
             let batch = self.traces.unsent().take(self.settings.batch_max);

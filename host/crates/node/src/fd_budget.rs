@@ -24,7 +24,7 @@ const FEW: u64 = 1_000;
 
 /// Connection limits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct FdBudget {
+pub(crate) struct FdBudget {
     /// Maximum connections of HTTP clients.
     pub http: usize,
     /// Maximum connections of `api` clients.
@@ -36,7 +36,7 @@ impl FdBudget {
     /// Computes the limits for a host with `threads` serving threads and a limit of `open_files`
     /// descriptors.
     #[must_use]
-    pub fn of(config: &Config, threads: usize, open_files: u64) -> Self {
+    pub(crate) fn of(config: &Config, threads: usize, open_files: u64) -> Self {
         let peers = config.hosts.len().saturating_sub(1) as u64;
         let for_peers = peers * PER_THREAD_AND_PEER * (threads as u64 + OTHER_THREADS);
         let reserved = (OWN_FILES + for_peers).min(open_files / RESERVED_SHARE_MAX);
@@ -50,7 +50,7 @@ impl FdBudget {
     }
 
     /// Logs a warning if the HTTP limit is low.
-    pub fn warn(&self, log: &Log) {
+    pub(crate) fn warn(&self, log: &Log) {
         if (self.http as u64) < FEW {
             log.warn(
                 None,

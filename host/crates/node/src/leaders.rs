@@ -24,7 +24,7 @@ const LOOK: Duration = Duration::from_secs(1);
 const STEADY: Duration = Duration::from_secs(10);
 
 /// Dependencies of the leader balancing task.
-pub struct LeaderBalancer {
+pub(crate) struct LeaderBalancer {
     /// The services of this host.
     pub services: Arc<Services>,
     /// The known state of the other hosts.
@@ -48,7 +48,7 @@ struct BalancerState {
 
 impl LeaderBalancer {
     /// Balances leaders for as long as the host runs.
-    pub async fn run(self) {
+    pub(crate) async fn run(self) {
         let clock = self.os.clock.as_ref();
         let mut seen = BalancerState::default();
         loop {

@@ -1,6 +1,8 @@
 //! The lifecycle of one host from start to drained stop, with its services, serving threads, peer
 //! connections and admin interface.
 
+#![warn(unreachable_pub)]
+
 use bookshop_admin::parent::Parent;
 use bookshop_call::dispatch::Dispatch;
 use bookshop_config::Config;

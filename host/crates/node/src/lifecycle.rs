@@ -22,7 +22,7 @@ const FIRST_POLL: Duration = Duration::from_millis(50);
 
 /// Follows the registry for one host.
 #[derive(Clone)]
-pub struct RegistryWatcher {
+pub(crate) struct RegistryWatcher {
     /// The cluster file that the host runs.
     pub config: Arc<Config>,
     /// The host.
@@ -39,7 +39,7 @@ pub struct RegistryWatcher {
 
 impl RegistryWatcher {
     /// Runs as long as the host does.
-    pub async fn run(self) {
+    pub(crate) async fn run(self) {
         loop {
             // The rollout task reports an unresponsive registry.
             let pause = match self.refresh().await {
@@ -56,7 +56,7 @@ impl RegistryWatcher {
     ///
     /// # Errors
     /// See [`RegistryError`].
-    pub async fn finish_removals(&self) -> Result<(), RegistryError> {
+    pub(crate) async fn finish_removals(&self) -> Result<(), RegistryError> {
         self.refresh().await?;
         let replicas = &self.replicas;
         while replicas

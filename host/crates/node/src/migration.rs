@@ -30,7 +30,7 @@ const HAND_OVER: Duration = Duration::from_secs(1);
 const CALLER: &str = "host";
 
 /// Dependencies of the migration task.
-pub struct Migrator {
+pub(crate) struct Migrator {
     /// The configuration, for the hop limit of migration commands.
     pub config: Arc<Config>,
     /// The services of this host.
@@ -60,7 +60,7 @@ fn has_form(slot: &Slot, form: u64) -> bool {
 impl Migrator {
     /// Polls the replicated services for as long as the host runs. A failed migration is retried on
     /// the next poll and on each command.
-    pub async fn run(self) {
+    pub(crate) async fn run(self) {
         let clock = self.os.clock.as_ref();
         let mut hands_over_at: BTreeMap<(ServiceId, usize), Duration> = BTreeMap::new();
         loop {

@@ -32,7 +32,7 @@ use wasmtime::Engine;
 const SPARE_CALLS: u32 = 32;
 
 /// Returns the host called `name`.
-pub fn host<'a>(config: &'a Config, name: &str) -> Result<&'a Host, StartError> {
+pub(crate) fn host<'a>(config: &'a Config, name: &str) -> Result<&'a Host, StartError> {
     config.host(name).ok_or_else(|| {
         let known: Vec<&str> = config.hosts.iter().map(|host| host.name.as_str()).collect();
         StartError::UnknownHost {
@@ -55,7 +55,7 @@ fn instances(service: &ServiceConfig) -> u32 {
 
 /// Builds everything that the supervisor needs to load the services of `config`. Both startup and
 /// the rehearsal of a revision use this, so they cannot disagree.
-pub fn assemble(
+pub(crate) fn assemble(
     config: &Arc<Config>,
     host: &HostName,
     admin: SocketAddr,
@@ -186,7 +186,7 @@ fn admins(config: &Config, host: &HostName, admin: SocketAddr) -> Arc<[SocketAdd
 }
 
 /// Returns the trace recording options of `host`.
-pub fn traces(config: &Config, host: &HostName) -> traces::Options {
+pub(crate) fn traces(config: &Config, host: &HostName) -> traces::Options {
     let hosts = || config.hosts.iter().map(|it| &it.name);
     traces::Options {
         hosts: hosts().map(|name| name.as_str().into()).collect(),
@@ -200,7 +200,7 @@ pub fn traces(config: &Config, host: &HostName) -> traces::Options {
 
 /// Returns the HTTP routes of `host`: its local services, plus remote services whose prefix no
 /// local service uses.
-pub fn routes(config: &Config, host: &HostName) -> Vec<Route> {
+pub(crate) fn routes(config: &Config, host: &HostName) -> Vec<Route> {
     let route = |(index, service): (usize, &ServiceConfig)| {
         let http = service.http.as_ref()?;
         Some(Route {

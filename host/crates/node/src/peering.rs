@@ -34,7 +34,7 @@ const HELLO_BYTES_MAX: usize = 4 << 10;
 
 /// Accepts connections until `stopped`. Probe connections go to `control`, replica connections to
 /// `replicas`, and all others to the threads behind `handovers`.
-pub async fn accept(
+pub(crate) async fn accept(
     listener: TcpListener,
     handovers: HandoffSenders,
     control: Arc<Incoming>,

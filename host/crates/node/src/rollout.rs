@@ -61,7 +61,7 @@ const UNNAMED_AGE_MIN: Duration = Duration::from_secs(3600);
 const HISTORY_MAX: u32 = 50;
 
 /// Dependencies of the rollout task.
-pub struct Rollout {
+pub(crate) struct Rollout {
     /// The file that the host was started with.
     pub file: Arc<Config>,
     /// The configuration that the host runs.
@@ -100,7 +100,7 @@ pub struct Rollout {
 
 impl Rollout {
     /// Follows the active revision for as long as the host runs.
-    pub async fn run(mut self) {
+    pub(crate) async fn run(mut self) {
         self.compare_with_file();
         self.publish_running();
         self.saw(self.taken.taken.revision());

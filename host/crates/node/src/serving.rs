@@ -30,7 +30,7 @@ const REST_POLL: Duration = Duration::from_millis(5);
 
 /// The host address on which a connection arrived.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ListenerKind {
+pub(crate) enum ListenerKind {
     /// Requests to services that have `http`.
     Http,
     /// Other hosts.
@@ -42,7 +42,7 @@ pub enum ListenerKind {
 }
 
 /// A connection being passed to a serving thread.
-pub struct ConnectionHandoff {
+pub(crate) struct ConnectionHandoff {
     entrance: ListenerKind,
     stream: AcceptedStream,
     /// The client's connection slot. `None` for peers, which are always admitted.
@@ -50,7 +50,7 @@ pub struct ConnectionHandoff {
 }
 
 /// The request handlers of one thread.
-pub struct ThreadHandlers {
+pub(crate) struct ThreadHandlers {
     /// Serves HTTP.
     pub front: Arc<HttpFrontend>,
     /// Serves other hosts.
@@ -66,14 +66,14 @@ pub struct ThreadHandlers {
 }
 
 /// Channels to the serving threads.
-pub type HandoffSenders = Vec<mpsc::Sender<ConnectionHandoff>>;
+pub(crate) type HandoffSenders = Vec<mpsc::Sender<ConnectionHandoff>>;
 
 /// Starts one thread for each of `doors`. The threads exit once `stopped` is true and their
 /// connections have closed.
 ///
 /// # Errors
 /// The operating system cannot start a thread or runtime.
-pub fn start(
+pub(crate) fn start(
     doors: Vec<ThreadHandlers>,
     stopped: &watch::Receiver<bool>,
 ) -> io::Result<(HandoffSenders, Vec<JoinHandle<()>>)> {
@@ -186,7 +186,7 @@ impl ThreadHandlers {
 
 /// Accepts connections on one address, up to the limit of `crowd`, and distributes them round-robin
 /// to the serving threads. With few connections, the kernel's own balancing would leave cores idle.
-pub async fn accept(
+pub(crate) async fn accept(
     entrance: ListenerKind,
     (listener, address): (TcpListener, std::net::SocketAddr),
     handovers: HandoffSenders,
@@ -230,7 +230,7 @@ pub async fn accept(
 
 /// Passes a connection to the thread selected by `turn`, or to the next one if that thread's queue
 /// is full.
-pub async fn hand_over(
+pub(crate) async fn hand_over(
     handovers: &HandoffSenders,
     turn: usize,
     entrance: ListenerKind,

@@ -26,7 +26,7 @@ const WAIT_PAUSE: Duration = Duration::from_millis(100);
 const SETTLED_PAUSE: Duration = Duration::from_secs(5);
 
 /// Dependencies of the slice rebalancing task.
-pub struct SliceRebalancer {
+pub(crate) struct SliceRebalancer {
     /// The services of this host.
     pub services: Arc<Services>,
     /// The client of the `control` registry, if enabled.
@@ -37,7 +37,7 @@ pub struct SliceRebalancer {
 
 impl SliceRebalancer {
     /// Rebalances one service for as long as the host runs.
-    pub async fn run(self, service: ServiceId) {
+    pub(crate) async fn run(self, service: ServiceId) {
         let Some(slot) = self.services.get(service) else {
             return;
         };

@@ -238,14 +238,6 @@ pub fn open_files_max() -> Option<u64> {
     getrlimit(Resource::Nofile).current
 }
 
-/// Whether a file called `name` exists in a `PATH` directory.
-#[must_use]
-pub fn is_on_path(name: &str) -> bool {
-    std::env::var_os("PATH").is_some_and(|path| {
-        std::env::split_paths(&path).any(|folder| Path::new(&folder).join(name).is_file())
-    })
-}
-
 /// Returns this process's stdin and stdout as pipes, for a process spawned by [`Program::start`].
 ///
 /// # Errors

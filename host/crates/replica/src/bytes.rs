@@ -57,7 +57,7 @@ impl Writer {
 
 /// Returns the encoded size of `bytes` bytes written with [`Writer::text`].
 #[must_use]
-pub fn text_bytes(bytes: usize) -> usize {
+pub(crate) fn text_bytes(bytes: usize) -> usize {
     // Seven bits per byte, and one byte for 0.
     let bits = usize::BITS - bytes.leading_zeros();
     bytes + bits.div_ceil(7).max(1) as usize

@@ -42,7 +42,7 @@ impl ReplicaReport {
 
     /// Whether an operator made this replica's founding the successor of `founding`.
     #[must_use]
-    pub fn replaces(&self, founding: Founding) -> bool {
+    pub(crate) fn replaces(&self, founding: Founding) -> bool {
         let mut predecessors = self.lineage.iter().flat_map(|it| &it.predecessors);
         self.birth == Some(ReportedBirth::Started) && predecessors.any(|it| it.fits(founding))
     }

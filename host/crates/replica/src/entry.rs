@@ -12,7 +12,7 @@ const FORMAT: u8 = 1;
 
 /// Maximum entry size in bytes. An entry of this size fits in a log record and in a message between
 /// replicas.
-pub const ENTRY_BYTES_MAX: usize = 1 << 20;
+pub(crate) const ENTRY_BYTES_MAX: usize = 1 << 20;
 
 /// A key and its new value, or `None` for a deletion.
 pub type Write = (Bytes, Option<Bytes>);
@@ -137,7 +137,7 @@ impl Entry {
 
 /// Returns an upper bound on the encoded size of a write.
 #[must_use]
-pub fn write_bytes(key: &Bytes, value: Option<&Bytes>) -> usize {
+pub(crate) fn write_bytes(key: &Bytes, value: Option<&Bytes>) -> usize {
     /// Maximum size of the two length prefixes.
     const LENGTHS: usize = 8;
     LENGTHS + key.len() + value.map_or(0, Bytes::len)

@@ -75,7 +75,7 @@ impl Founding {
 
     /// Whether an earlier version founded the group.
     #[must_use]
-    pub fn is_legacy(self) -> bool {
+    pub(crate) fn is_legacy(self) -> bool {
         self.0 < MIGRATED.end
     }
 

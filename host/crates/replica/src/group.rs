@@ -268,7 +268,7 @@ impl Group {
     }
 
     /// Sets whether the log is full. While it is, commands are refused and handlers wait.
-    pub fn set_full(&mut self, is_full: bool) {
+    pub(crate) fn set_full(&mut self, is_full: bool) {
         self.is_full = is_full;
     }
 
@@ -280,7 +280,7 @@ impl Group {
 
     /// Stops or resumes starting new work, for a leadership transfer. Queued commands get no
     /// response yet: they either resume, or are refused when this replica steps down.
-    pub fn set_closing(&mut self, is_closing: bool) {
+    pub(crate) fn set_closing(&mut self, is_closing: bool) {
         self.is_closing = is_closing;
     }
 

@@ -18,7 +18,7 @@ const FORMAT_WITH_LINEAGE: u8 = 3;
 
 /// Replica numbers in one generation. A restored or recovered group uses the next generation, so no
 /// number appears twice in its logs.
-pub const GENERATION: u64 = 1_000_000;
+pub(crate) const GENERATION: u64 = 1_000_000;
 
 /// Returns the first ID of `founding`, which replaces a group whose next ID is `next_id`.
 #[must_use]

@@ -52,13 +52,13 @@ pub type KeyHash = [u8; 16];
 
 /// Builds a key from a prefix byte and `key`.
 #[must_use]
-pub fn prefixed(prefix: u8, key: &[u8]) -> Bytes {
+pub(crate) fn prefixed(prefix: u8, key: &[u8]) -> Bytes {
     sliced(prefix, None, key)
 }
 
 /// Builds a key from a prefix byte, an optional slice byte and `key`.
 #[must_use]
-pub fn sliced(prefix: u8, slice: Option<Slice>, key: &[u8]) -> Bytes {
+pub(crate) fn sliced(prefix: u8, slice: Option<Slice>, key: &[u8]) -> Bytes {
     let mut bytes = BytesMut::with_capacity(1 + usize::from(slice.is_some()) + key.len());
     bytes.put_u8(prefix);
     bytes.extend(slice.map(Slice::byte));

@@ -5,6 +5,8 @@
 //! simulator. A command runs once, on the leader. The log [`entry`] records what it changed, so
 //! applying an entry runs no guest code.
 
+#![warn(unreachable_pub)]
+
 pub mod bytes;
 pub mod consensus;
 pub mod discovery;
@@ -23,7 +25,7 @@ pub mod network;
 pub mod published;
 pub mod role;
 pub mod roster;
-pub mod schedule;
+mod schedule;
 pub mod sessions;
 pub mod slices;
 pub mod snapshot_chunk;

@@ -25,7 +25,7 @@ pub const ENTRIES_MAX: usize = MESSAGE_BYTES_MAX / 256;
 /// Maximum length of a message's context, which identifies reads and leadership transfers.
 pub const CONTEXT_BYTES_MAX: usize = 64;
 /// Maximum members of each kind.
-pub const MEMBERS_MAX: usize = 64;
+pub(crate) const MEMBERS_MAX: usize = 64;
 
 /// Approximate header sizes of a message and of an entry.
 const HEAD_BYTES: usize = 128;

@@ -16,7 +16,7 @@ use std::sync::Arc;
 pub const CHUNK_BYTES_MAX: usize = 4 << 20;
 /// Maximum length of the key after which a chunk starts. Service keys have at most 4,000 bytes,
 /// plus a prefix byte.
-pub const AFTER_BYTES_MAX: usize = 8 << 10;
+pub(crate) const AFTER_BYTES_MAX: usize = 8 << 10;
 /// Maximum size of a hello response: enough for the maximum number of groups per host, each at its
 /// maximum size during a membership change.
 pub const HELLO_BYTES_MAX: usize = 4096 * HELLO_GROUP_BYTES;

@@ -13,10 +13,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const FORMAT: u8 = 2;
 /// A sentinel ID: the host's replicas are removed, and it does not rejoin automatically.
-pub const KEPT_OUT: u64 = 0;
+pub(crate) const KEPT_OUT: u64 = 0;
 /// Maximum members of a group, including those joining and leaving. The configuration allows 7
 /// replicas.
-pub const MEMBERS_MAX: usize = 64;
+pub(crate) const MEMBERS_MAX: usize = 64;
 
 /// The members of a group and their hosts.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -9,7 +9,7 @@ const RETRY_MIN: Duration = Duration::from_millis(100);
 const RETRY_MAX: Duration = Duration::from_secs(60);
 
 /// Pending items, ordered by key.
-pub struct Schedule<K> {
+pub(crate) struct Schedule<K> {
     ready: BTreeSet<K>,
     busy: BTreeSet<K>,
     later: BTreeSet<(Duration, K)>,
@@ -34,14 +34,14 @@ impl<K> Default for Schedule<K> {
 
 impl<K: Ord + Clone> Schedule<K> {
     /// Adds an item.
-    pub fn add(&mut self, key: K) {
+    pub(crate) fn add(&mut self, key: K) {
         if !self.busy.contains(&key) && !self.failures.contains_key(&key) {
             self.ready.insert(key);
         }
     }
 
     /// Removes a completed or cancelled item.
-    pub fn remove(&mut self, key: &K) {
+    pub(crate) fn remove(&mut self, key: &K) {
         self.ready.remove(key);
         self.busy.remove(key);
         if let Some(failures) = self.failures.remove(key) {
@@ -50,7 +50,7 @@ impl<K: Ord + Clone> Schedule<K> {
     }
 
     /// Returns the first ready item if `accepts` accepts it, and marks it busy.
-    pub fn take(&mut self, now: Duration, accepts: impl FnOnce(&K) -> bool) -> Option<K> {
+    pub(crate) fn take(&mut self, now: Duration, accepts: impl FnOnce(&K) -> bool) -> Option<K> {
         while let Some((until, key)) = self.later.first()
             && *until <= now
         {
@@ -64,7 +64,7 @@ impl<K: Ord + Clone> Schedule<K> {
     }
 
     /// Schedules a failed busy item for a retry with backoff.
-    pub fn failed(&mut self, key: &K, now: Duration) {
+    pub(crate) fn failed(&mut self, key: &K, now: Duration) {
         if !self.busy.remove(key) {
             return;
         }
@@ -80,7 +80,7 @@ impl<K: Ord + Clone> Schedule<K> {
     }
 
     /// Makes a busy item ready again without counting a failure.
-    pub fn release(&mut self, key: &K) {
+    pub(crate) fn release(&mut self, key: &K) {
         if self.busy.remove(key) {
             self.ready.insert(key.clone());
         }
@@ -88,7 +88,7 @@ impl<K: Ord + Clone> Schedule<K> {
 
     /// Makes every item ready and clears the failure counts. Another replica may end up doing the
     /// work.
-    pub fn reset(&mut self) {
+    pub(crate) fn reset(&mut self) {
         self.later.clear();
         let failed = std::mem::take(&mut self.failures).into_keys();
         self.ready.append(&mut self.busy);
@@ -97,31 +97,32 @@ impl<K: Ord + Clone> Schedule<K> {
 
     /// Returns the number of busy items.
     #[must_use]
-    pub fn busy(&self) -> usize {
+    pub(crate) fn busy(&self) -> usize {
         self.busy.len()
     }
 
     /// Returns the total number of items.
     #[must_use]
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.ready.len() + self.busy.len() + self.later.len()
     }
 
     /// Whether there are no items.
     #[must_use]
-    pub fn is_empty(&self) -> bool {
+    #[cfg(test)]
+    pub(crate) fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
     /// Returns the first ready item.
     #[must_use]
-    pub fn first_ready(&self) -> Option<&K> {
+    pub(crate) fn first_ready(&self) -> Option<&K> {
         self.ready.first()
     }
 
     /// Returns the time of the next retry.
     #[must_use]
-    pub fn next_retry(&self) -> Option<Duration> {
+    pub(crate) fn next_retry(&self) -> Option<Duration> {
         self.later.first().map(|(until, _)| *until)
     }
 }

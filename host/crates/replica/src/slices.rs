@@ -87,7 +87,7 @@ impl Record {
     /// Returns the partition's `meta` as the slice's calls see it, or `None` if the partition does
     /// not own the slice.
     #[must_use]
-    pub fn confine(&self, meta: Meta, slice: Slice) -> Option<Meta> {
+    pub(crate) fn confine(&self, meta: Meta, slice: Slice) -> Option<Meta> {
         (self.stage == Stage::Owned).then_some(Meta {
             form: self.form,
             slice: Some(slice),

@@ -19,17 +19,17 @@ pub use effects::{Effects, Message, TimerRequest};
 /// Maximum length of a service key in bytes: the state store's limit minus the group's prefix.
 pub const KEY_BYTES_MAX: usize = 4_000;
 /// Maximum length of a timer key in bytes.
-pub const TIMER_KEY_BYTES_MAX: usize = 256;
+pub(crate) const TIMER_KEY_BYTES_MAX: usize = 256;
 /// Maximum length of a timer payload in bytes.
-pub const TIMER_PAYLOAD_BYTES_MAX: usize = 64 << 10;
+pub(crate) const TIMER_PAYLOAD_BYTES_MAX: usize = 64 << 10;
 /// Maximum pending timers per service: as many as fit in about 100 MiB of memory on the host that
 /// fires them.
-pub const TIMERS_MAX: u64 = 200_000;
+pub(crate) const TIMERS_MAX: u64 = 200_000;
 /// Maximum length of a message tag in bytes.
-pub const TAG_BYTES_MAX: usize = 256;
+pub(crate) const TAG_BYTES_MAX: usize = 256;
 /// Maximum bytes of pending messages. During a long outage of a callee, a service hits this limit
 /// instead of filling the disk.
-pub const MESSAGES_BYTES_MAX: u64 = 64 << 20;
+pub(crate) const MESSAGES_BYTES_MAX: u64 = 64 << 20;
 /// Space reserved in each entry for the group: the session's keys, and the evictions that make
 /// space for them.
 pub(super) const ENTRY_BYTES_RESERVED: usize = 16 << 10;

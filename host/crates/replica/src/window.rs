@@ -148,7 +148,7 @@ impl Window {
     /// Returns the index to compact through so that at least `keep_bytes` remain, or all entries if
     /// they are smaller than that.
     #[must_use]
-    pub fn trailing(&self, keep_bytes: usize) -> u64 {
+    pub(crate) fn trailing(&self, keep_bytes: usize) -> u64 {
         let mut kept = 0;
         let mut through = self.last();
         for entry in self.entries.iter().rev() {

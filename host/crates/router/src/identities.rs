@@ -11,7 +11,7 @@ const FIELDS_MAX: usize = 64;
 /// Returns the IDs in a call's arguments: the first strings whose parameter or field name is `id`
 /// or ends in `-id`.
 #[must_use]
-pub fn identities<'a>(arguments: impl Iterator<Item = (&'a str, &'a Val)>) -> Identities {
+pub(crate) fn identities<'a>(arguments: impl Iterator<Item = (&'a str, &'a Val)>) -> Identities {
     let mut found = Found::default();
     for (name, value) in arguments {
         found.look(name, value, 0);

@@ -5,6 +5,8 @@
 //! no instances or connections. A call runs on this host if the service runs here, and otherwise
 //! goes to another host through `transport`.
 
+#![warn(unreachable_pub)]
+
 use bookshop_call::call_error::CallError;
 use bookshop_call::dispatch::{
     Address, CallFuture, Dispatch, Invocation, PositionFuture, ServiceId, WaitRequest,

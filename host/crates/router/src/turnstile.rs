@@ -22,12 +22,12 @@ const WAIT_DIVISOR: u32 = 10;
 pub(super) struct Turnstile(Semaphore);
 
 impl Turnstile {
-    pub fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self(Semaphore::new(PASSES))
     }
 
     /// Waits a bounded time for a pass.
-    pub async fn enter(&self, clock: &dyn Clock, deadline: Duration) -> Pass<'_> {
+    pub(crate) async fn enter(&self, clock: &dyn Clock, deadline: Duration) -> Pass<'_> {
         if let Ok(permit) = self.0.try_acquire() {
             return Pass {
                 _permit: Some(permit),
@@ -49,7 +49,7 @@ pub(super) struct Pass<'a> {
 impl Pass<'_> {
     /// Waits for `answer`. The next request starts when it is ready, or when the current scheduler
     /// turn ends.
-    pub async fn wait_for<T>(self, answer: impl Future<Output = T>) -> T {
+    pub(crate) async fn wait_for<T>(self, answer: impl Future<Output = T>) -> T {
         let mut answer = pin!(answer);
         tokio::select! {
             biased;

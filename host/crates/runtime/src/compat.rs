@@ -18,7 +18,7 @@ use bookshop_values::codec::{FunctionTypes, MessageType, Shape};
 use std::fmt;
 use wasmtime::component::types::{ComponentFunc, Type};
 
-pub mod coercion;
+mod coercion;
 
 #[cfg(test)]
 mod tests;
@@ -381,7 +381,7 @@ impl OrderCheck {
 /// Such a function cannot be called from another service, because a resource, stream or future is
 /// valid only in its own instance.
 #[must_use]
-pub fn not_a_value(function: &ComponentFunc) -> Option<String> {
+pub(crate) fn not_a_value(function: &ComponentFunc) -> Option<String> {
     let parameter = function
         .params()
         .find_map(|(name, ty)| handle_in(&ty).map(|what| format!("parameter {name} has {what}")));

@@ -24,7 +24,7 @@ pub const FOLDER: &str = "components";
 /// than a third of this.
 pub const COMPONENT_BYTES_MAX: usize = 64 << 20;
 /// Maximum total size of a host's components: enough for a large configuration and its predecessor.
-pub const TOTAL_BYTES_MAX: u64 = 4 << 30;
+pub(crate) const TOTAL_BYTES_MAX: u64 = 4 << 30;
 
 /// Number of hexadecimal digits in a digest.
 const DIGITS: usize = 64;

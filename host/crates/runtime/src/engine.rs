@@ -10,7 +10,7 @@ use wasmtime::{
 };
 
 /// How often a running guest checks whether it should yield.
-pub const TICK: Duration = Duration::from_millis(1);
+pub(crate) const TICK: Duration = Duration::from_millis(1);
 
 /// Native stack size of one call. The guest may use a quarter, and the rest is for the host
 /// functions that it calls.
@@ -89,7 +89,7 @@ pub fn compiler() -> wasmtime::Result<Engine> {
 ///
 /// # Errors
 /// wasmtime cannot run on this machine.
-pub fn compiler_knowing(functions: Arc<dyn CacheStore>) -> wasmtime::Result<Engine> {
+pub(crate) fn compiler_knowing(functions: Arc<dyn CacheStore>) -> wasmtime::Result<Engine> {
     let mut config = settings();
     config.enable_incremental_compilation(functions)?;
     Engine::new(&config)

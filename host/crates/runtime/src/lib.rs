@@ -1,5 +1,7 @@
 //! A component loaded from a file: its digest, compiled code, imports and exports.
 
+#![warn(unreachable_pub)]
+
 use crate::compile::{CompileError, Compiler};
 use bookshop_os::Os;
 use bookshop_types::interface;
@@ -211,15 +213,6 @@ impl LoadedComponent {
             .filter(|(_, item)| matches!(item.ty, ComponentItem::ComponentInstance(_)))
             .map(|(name, _)| name.to_owned())
             .collect()
-    }
-
-    /// Returns whether the component exports an interface with this compatible name.
-    #[must_use]
-    pub fn is_exporting(&self, engine: &Engine, compatible: &str) -> bool {
-        self.component
-            .component_type()
-            .exports(engine)
-            .any(|(name, _)| interface::compatible(name) == compatible)
     }
 }
 

@@ -67,7 +67,7 @@ impl HttpReply {
     }
 
     /// Returns a callback through which any run of the call can respond.
-    pub fn callback(&self) -> impl FnOnce(HttpResult) + Send + Sync + 'static {
+    pub(crate) fn callback(&self) -> impl FnOnce(HttpResult) + Send + Sync + 'static {
         let sender = Arc::clone(&self.0);
         move |answer| {
             let sender = sender.lock().unwrap_or_else(PoisonError::into_inner).take();
@@ -167,7 +167,7 @@ impl Instance {
     }
 
     /// Takes the changes of the last call, if it was a successful command.
-    pub fn take_effects(&mut self) -> Option<Effects> {
+    pub(crate) fn take_effects(&mut self) -> Option<Effects> {
         self.store.data_mut().state_mut().effects.take()
     }
 

@@ -1,5 +1,7 @@
 //! The service table. The router reads it on every call, and only the supervisor changes it.
 
+#![warn(unreachable_pub)]
+
 use crate::admission::Admission;
 use crate::daemon::Daemon;
 use crate::group::GroupHandle;
@@ -23,14 +25,14 @@ pub mod canary;
 mod chosen_leaders;
 pub mod daemon;
 pub mod group;
-pub mod handler;
+mod handler;
 pub mod instance;
 pub mod partitions;
 pub mod pool;
-pub mod prewarm;
+mod prewarm;
 pub mod program;
 pub mod remote_types;
-pub mod request_replay;
+mod request_replay;
 mod retained_instances;
 pub mod supervisor;
 pub mod types;
@@ -197,7 +199,7 @@ impl Slot {
     }
 
     /// Replaces the canary. Only the supervisor calls this.
-    pub fn set_canary(&self, canary: Option<Canary>) {
+    pub(crate) fn set_canary(&self, canary: Option<Canary>) {
         let old = self.canary.swap(canary.map(Arc::new));
         let still = self.canary();
         let is_still = |old: &Canary| {

@@ -299,7 +299,7 @@ async fn ready(
 ///
 /// # Errors
 /// See [`Instance::new`].
-pub async fn make_idle(
+pub(crate) async fn make_idle(
     version: &Version,
     envelope: Envelope,
     dispatch: Arc<dyn Dispatch>,

@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 /// Instances to prewarm: enough for one client and its next request, while the service creates more
 /// on demand.
-pub const INSTANCES: u32 = 2;
+pub(crate) const INSTANCES: u32 = 2;
 /// The caller name that the component sees during startup.
 const CALLER: &str = "host";
 
@@ -34,7 +34,7 @@ impl Dispatch for PrewarmDispatcher {
 
 /// Prewarms instances of a version that is about to serve. A failure is left for the first call to
 /// report.
-pub async fn prepare(version: &Version) {
+pub(crate) async fn prepare(version: &Version) {
     let service = &version.service;
     let is_pooled = matches!(service.config.instance, InstanceMode::Pooled { .. });
     if !is_pooled || version.run.is_some() {

@@ -20,7 +20,7 @@ const PIECE_BYTES: usize = 64;
     clippy::large_enum_variant,
     reason = "there is one per call, and boxing would add an allocation"
 )]
-pub enum RequestSource {
+pub(crate) enum RequestSource {
     /// The call runs only once.
     Once(Option<http::Request<Body>>),
     /// Each run gets the request from the start, as long as the buffer holds everything read so
@@ -30,7 +30,7 @@ pub enum RequestSource {
 
 /// A body and the buffer of what has been read from it.
 #[derive(Clone)]
-pub struct ReplayBuffer(Arc<Mutex<Recording>>);
+pub(crate) struct ReplayBuffer(Arc<Mutex<Recording>>);
 
 struct Recording {
     read: Vec<BodyFrame>,
@@ -55,13 +55,13 @@ struct ReplayBody {
 impl RequestSource {
     /// Wraps the request of a call that runs once.
     #[must_use]
-    pub fn once(request: http::Request<Body>) -> Self {
+    pub(crate) fn once(request: http::Request<Body>) -> Self {
         Self::Once(Some(request))
     }
 
     /// Wraps the request of a call that may be rerun.
     #[must_use]
-    pub fn kept(request: http::Request<Body>) -> Self {
+    pub(crate) fn kept(request: http::Request<Body>) -> Self {
         let (head, rest) = request.into_parts();
         let recording = Recording {
             read: Vec::new(),
@@ -77,7 +77,7 @@ impl RequestSource {
 
     /// Returns the request for the next run, or `None` if it can no longer be replayed. The
     /// previous run's body must not be used afterwards.
-    pub fn next_run(&mut self) -> Option<http::Request<Body>> {
+    pub(crate) fn next_run(&mut self) -> Option<http::Request<Body>> {
         match self {
             Self::Once(request) => request.take(),
             Self::Kept(_, tape) if tape.lock().is_torn => None,

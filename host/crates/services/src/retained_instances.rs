@@ -23,14 +23,14 @@ impl Drop for RetainedInstance {
 }
 
 /// Takes the instance of `version` that this request retained, if any.
-pub fn take(version: &Arc<Version>, scope: &Scope) -> Option<Instance> {
+pub(crate) fn take(version: &Arc<Version>, scope: &Scope) -> Option<Instance> {
     let mut kept = scope.take(|kept: &RetainedInstance| Arc::ptr_eq(&kept.version, version))?;
     kept.instance.take()
 }
 
 /// Retains an instance until the request ends. The instance is dropped if the service already
 /// retains as many as its concurrency limit, which is what wasmtime's pool has capacity for.
-pub fn keep(version: &Arc<Version>, scope: &Scope, mut instance: Instance) {
+pub(crate) fn keep(version: &Arc<Version>, scope: &Scope, mut instance: Instance) {
     let max = version.service.config.limits.concurrency;
     let kept = version.kept.fetch_add(1, Ordering::Relaxed);
     // The count rises before the instance is retained and falls on drop, so two threads cannot both

@@ -172,7 +172,7 @@ impl Version {
 
     /// Whether this version can write a state of this form, either directly or after migrating it.
     #[must_use]
-    pub fn goes_on_with(&self, form: u64) -> bool {
+    pub(crate) fn goes_on_with(&self, form: u64) -> bool {
         form == 0 || form == self.form || self.migration.is_some()
     }
 

@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The probability of each fault, per ten thousand calls.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct EngineFaults {
+pub(crate) struct EngineFaults {
     /// A proposal is refused, along with those that follow it.
     pub refused: u32,
     /// A call traps after doing its work.
@@ -19,7 +19,7 @@ pub struct EngineFaults {
 }
 
 /// A Raft instance with fault injection.
-pub struct Engine {
+pub(crate) struct Engine {
     inner: Instance,
     faults: EngineFaults,
     random: Random,
@@ -32,7 +32,7 @@ impl Engine {
     ///
     /// # Errors
     /// See [`EngineError`].
-    pub fn start(
+    pub(crate) fn start(
         engines: &Engines,
         faults: EngineFaults,
         is_calm: &Arc<AtomicBool>,

@@ -140,12 +140,12 @@ pub(super) struct Events {
 }
 
 impl Events {
-    pub fn add(&mut self, at: Duration, scheduled: ScheduledEvent) {
+    pub(crate) fn add(&mut self, at: Duration, scheduled: ScheduledEvent) {
         self.next += 1;
         self.queue.insert((at, self.next), scheduled);
     }
 
-    pub fn pop(&mut self) -> Option<(Duration, ScheduledEvent)> {
+    pub(crate) fn pop(&mut self) -> Option<(Duration, ScheduledEvent)> {
         let ((at, _), scheduled) = self.queue.pop_first()?;
         Some((at, scheduled))
     }

@@ -186,7 +186,7 @@ impl Guests {
     /// Like [`version`](Self::version), but without the migration, so that the version treats any
     /// state as its own. For deliberate bugs.
     #[must_use]
-    pub fn careless(&self, name: &str, service: &Arc<Service>) -> Option<Arc<Version>> {
+    pub(crate) fn careless(&self, name: &str, service: &Arc<Service>) -> Option<Arc<Version>> {
         let guest = self.find(name)?;
         let mut functions = guest.functions.clone();
         functions.retain(|name, _| name.interface != MIGRATION_INTERFACE);
@@ -253,7 +253,7 @@ impl Guests {
 }
 
 /// The guests' dispatcher in a simulation. It resolves outbox addresses and refuses direct calls.
-pub struct NoCalls(pub Arc<Services>);
+pub(crate) struct NoCalls(pub Arc<Services>);
 
 impl Dispatch for NoCalls {
     fn dispatch(self: Arc<Self>, invocation: Invocation) -> CallFuture {

@@ -19,11 +19,11 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
 /// Identifies a call by its client and its simulation-wide number.
-pub type Caller = (usize, u64);
+pub(crate) type Caller = (usize, u64);
 
 /// The cause of an entry.
 #[derive(Debug, Clone)]
-pub enum Cause {
+pub(crate) enum Cause {
     /// A client's command, with the client's attempt number.
     Client(Caller, u64, Arc<Request>),
     /// A message from another service.
@@ -71,7 +71,7 @@ impl fmt::Display for Cause {
 
 /// Metadata about an entry, recorded on the replica that created it.
 #[derive(Debug, Clone)]
-pub struct Origin {
+pub(crate) struct Origin {
     /// The entry's cause.
     pub cause: Cause,
     /// The idempotency key of its call.
@@ -82,7 +82,7 @@ pub struct Origin {
 
 /// A committed entry.
 #[derive(Debug)]
-pub struct HistoryEntry {
+pub(crate) struct HistoryEntry {
     /// The log index.
     pub index: u64,
     /// The kind of call.
@@ -94,7 +94,7 @@ pub struct HistoryEntry {
 }
 
 /// The history of one group.
-pub struct History {
+pub(crate) struct History {
     /// The state at `through`.
     state: BTreeMap<Bytes, Bytes>,
     /// The last committed index.
@@ -131,7 +131,7 @@ fn pair_sum(key: &[u8], value: &[u8]) -> u64 {
 impl History {
     /// Creates the history of a new group that must remember used keys for `remembered_ms`.
     #[must_use]
-    pub fn new(remembered_ms: u64, roster: &Bytes) -> Self {
+    pub(crate) fn new(remembered_ms: u64, roster: &Bytes) -> Self {
         let key = Bytes::from_static(ROSTER);
         Self {
             sums: vec![pair_sum(&key, roster)],
@@ -151,14 +151,14 @@ impl History {
 
     /// Returns the term of a committed entry.
     #[must_use]
-    pub fn term(&self, index: u64) -> Option<u64> {
+    pub(crate) fn term(&self, index: u64) -> Option<u64> {
         let position = usize::try_from(index.checked_sub(1)?).ok()?;
         self.terms.get(position).copied()
     }
 
     /// Returns the index of the entry created by a key's call, if any.
     #[must_use]
-    pub fn entry_of(&self, key: &KeyHash) -> Option<u64> {
+    pub(crate) fn entry_of(&self, key: &KeyHash) -> Option<u64> {
         self.used.get(key).map(|(_, index)| *index)
     }
 
@@ -166,7 +166,7 @@ impl History {
     ///
     /// # Errors
     /// The entry is not committed, or another entry was committed in its place.
-    pub fn acknowledge(&mut self, index: u64, term: Option<u64>) -> Result<(), String> {
+    pub(crate) fn acknowledge(&mut self, index: u64, term: Option<u64>) -> Result<(), String> {
         if index > self.through {
             return Err(format!(
                 "entry {index} is acknowledged to a caller, but only {} are committed",
@@ -187,7 +187,7 @@ impl History {
     ///
     /// # Errors
     /// The violated invariant.
-    pub fn commit(
+    pub(crate) fn commit(
         &mut self,
         term: u64,
         data: &Bytes,
@@ -235,14 +235,14 @@ impl History {
     ///
     /// # Errors
     /// The state has no valid roster.
-    pub fn members(&self) -> Result<Members, String> {
+    pub(crate) fn members(&self) -> Result<Members, String> {
         let roster = self.state.get(ROSTER).cloned().unwrap_or_default();
         let roster = Roster::from_bytes(roster).map_err(|error| error.to_string())?;
         Ok(roster.members)
     }
 
     /// Records the next committed entry as a membership change to `roster`.
-    pub fn commit_change(&mut self, term: u64, roster: &Bytes) {
+    pub(crate) fn commit_change(&mut self, term: u64, roster: &Bytes) {
         self.members_before = self.members().ok();
         self.through += 1;
         self.terms.push(term);
@@ -339,7 +339,7 @@ impl History {
     ///
     /// # Errors
     /// The states differ.
-    pub fn check_state(&self, view: &View, index: u64) -> Result<(), String> {
+    pub(crate) fn check_state(&self, view: &View, index: u64) -> Result<(), String> {
         if index == 0 {
             // The replica was just added and is still empty.
             return Ok(());

@@ -26,7 +26,7 @@ const NAMES: [&str; 7] = ["alpha", "beta", "gamma", "delta", "epsilon", "zeta", 
 pub const HOSTS_MAX: usize = NAMES.len();
 
 /// One host.
-pub struct SimHost {
+pub(crate) struct SimHost {
     pub name: HostName,
     pub clock: Arc<SimClock>,
     pub disk: SimDisk,
@@ -58,7 +58,7 @@ pub struct SimHost {
 
 impl SimHost {
     /// Creates a host that has never started.
-    pub fn new(
+    pub(crate) fn new(
         number: usize,
         guests: &Guests,
         services: &[&str],
@@ -95,28 +95,28 @@ impl SimHost {
     }
 
     /// Reads the host's clocks.
-    pub fn now(&self) -> ClockReading {
+    pub(crate) fn now(&self) -> ClockReading {
         replica_task::now(self.clock.as_ref())
     }
 
     /// Returns the host's replica of a group, if it is running.
-    pub fn replica(&self, group: GroupId) -> Option<&Replica> {
+    pub(crate) fn replica(&self, group: GroupId) -> Option<&Replica> {
         self.node.as_ref()?.replicas.get(&group)
     }
 
     /// Returns that replica mutably.
-    pub fn replica_mut(&mut self, group: GroupId) -> Option<&mut Replica> {
+    pub(crate) fn replica_mut(&mut self, group: GroupId) -> Option<&mut Replica> {
         self.node.as_mut()?.replicas.get_mut(&group)
     }
 
     /// Whether the disk has silently corrupted any data.
-    pub fn is_damaged(&self) -> bool {
+    pub(crate) fn is_damaged(&self) -> bool {
         let injected = self.disk.injected();
         injected.bit_flips + injected.lost_writes + injected.misdirected_writes > 0
     }
 
     /// Publishes the newest state to queries.
-    pub fn publish(&self, group: GroupId) {
+    pub(crate) fn publish(&self, group: GroupId) {
         if let Some(replica) = self.replica(group) {
             replica.published.publish(replica.member.group().snapshot());
         }
@@ -125,6 +125,6 @@ impl SimHost {
 
 /// Returns the name of host `number`.
 #[allow(clippy::expect_used, reason = "the names are valid constants")]
-pub fn name(number: usize) -> HostName {
+pub(crate) fn name(number: usize) -> HostName {
     NAMES[number % NAMES.len()].parse().expect("a host's name")
 }

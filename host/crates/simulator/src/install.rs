@@ -28,7 +28,7 @@ const ENDS_MEANWHILE: u32 = 150;
 const OPERATIONS_MEANWHILE: u64 = 40;
 
 /// A snapshot being fetched.
-pub struct SnapshotFetch {
+pub(crate) struct SnapshotFetch {
     from: usize,
     at: Position,
     staging: Staging,

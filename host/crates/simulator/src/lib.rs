@@ -8,34 +8,36 @@
 //! [`world`] is the event loop, [`invariants`] hold for any service, and each application provides
 //! a [`workload`].
 
+#![warn(unreachable_pub)]
+
 mod calls;
 mod clients;
 mod clocks;
 mod crashes;
-pub mod engine;
+mod engine;
 mod events;
 mod faults;
-pub mod guests;
-pub mod history;
+mod guests;
+mod history;
 mod host;
 mod install;
-pub mod invariants;
+mod invariants;
 mod jobs;
 mod members;
-pub mod network;
+mod network;
 mod node;
 mod observations;
 mod peers;
 mod persistence;
-pub mod plan;
+mod plan;
 mod queries;
 mod run;
-pub mod sim_os;
-pub mod slices;
+mod sim_os;
+mod slices;
 mod swarm;
 mod upgrades;
-pub mod workload;
-pub mod world;
+mod workload;
+mod world;
 
 pub use bookshop_os::fake::random::Random;
 pub use guests::{Guests, GuestsError};

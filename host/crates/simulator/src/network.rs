@@ -6,7 +6,7 @@ use std::time::Duration;
 
 /// The probability of each fault, per thousand.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct LinkFaults {
+pub(crate) struct LinkFaults {
     /// A message is lost.
     pub lost: u32,
     /// A message arrives twice.
@@ -35,7 +35,7 @@ struct Link {
 }
 
 /// The links between all hosts.
-pub struct Network {
+pub(crate) struct Network {
     hosts: usize,
     links: Vec<Link>,
     faults: LinkFaults,
@@ -45,7 +45,7 @@ pub struct Network {
 impl Network {
     /// Creates a network with all links up.
     #[must_use]
-    pub fn new(hosts: usize, faults: LinkFaults, seed: u64) -> Self {
+    pub(crate) fn new(hosts: usize, faults: LinkFaults, seed: u64) -> Self {
         Self {
             hosts,
             links: vec![Link::default(); hosts * hosts],
@@ -59,7 +59,7 @@ impl Network {
     }
 
     /// Whether the link is currently up.
-    pub fn is_up(&mut self, from: usize, to: usize, now: Duration) -> bool {
+    pub(crate) fn is_up(&mut self, from: usize, to: usize, now: Duration) -> bool {
         let link = *self.link(from, to);
         let is_down = link
             .flaps
@@ -68,7 +68,7 @@ impl Network {
     }
 
     /// Returns the zero, one or two arrival times of a message sent now.
-    pub fn send(&mut self, from: usize, to: usize, now: Duration) -> Vec<Duration> {
+    pub(crate) fn send(&mut self, from: usize, to: usize, now: Duration) -> Vec<Duration> {
         if from != to && !self.is_up(from, to, now) || self.random.chance(self.faults.lost) {
             return Vec::new();
         }
@@ -95,20 +95,20 @@ impl Network {
     }
 
     /// Restores all links and disables all faults.
-    pub fn heal(&mut self) {
+    pub(crate) fn heal(&mut self) {
         self.faults = LinkFaults::default();
         self.mend();
     }
 
     /// Restores all links.
-    pub fn mend(&mut self) {
+    pub(crate) fn mend(&mut self) {
         for link in &mut self.links {
             (link.is_cut, link.flaps) = (false, None);
         }
     }
 
     /// Cuts links in one of several known-hard patterns, and returns a description.
-    pub fn cut(&mut self) -> String {
+    pub(crate) fn cut(&mut self) -> String {
         self.mend();
         let one = self.any();
         match self.random.below(6) {
@@ -148,7 +148,7 @@ impl Network {
     }
 
     /// Makes one host's links flap, and returns a description.
-    pub fn flap(&mut self) -> String {
+    pub(crate) fn flap(&mut self) -> String {
         let one = self.any();
         let turn = Duration::from_micros(FLAP_MIN_US + self.random.below(FLAP_MORE_US));
         for from in 0..self.hosts {

@@ -48,7 +48,7 @@ const TIMING: Timing = Timing {
 
 /// The origin of a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum CommandSource {
+pub(crate) enum CommandSource {
     /// A client's attempt.
     Client(usize, u64),
     /// An outbox message from another group.
@@ -59,7 +59,7 @@ pub enum CommandSource {
 
 impl CommandSource {
     /// Returns the caller name that the service sees.
-    pub fn caller(self, workload: &dyn Workload) -> &'static str {
+    pub(crate) fn caller(self, workload: &dyn Workload) -> &'static str {
         match self {
             Self::Client(client, _) => workload.caller(client),
             Self::Message(_) | Self::Host => CALLER,
@@ -69,7 +69,7 @@ impl CommandSource {
 
 /// The sender of a message: a replica in one incarnation of its host, and the attempt number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Sender {
+pub(crate) struct Sender {
     pub host: usize,
     pub life: u64,
     pub group: GroupId,
@@ -78,7 +78,7 @@ pub struct Sender {
 }
 
 /// A command that is queued, running, or waiting for a quorum.
-pub struct SimCommand {
+pub(crate) struct SimCommand {
     pub from: CommandSource,
     pub cause: Cause,
     pub key: Option<KeyHash>,
@@ -92,7 +92,7 @@ pub struct SimCommand {
 }
 
 /// A query that is waiting for a recent enough state.
-pub struct Query {
+pub(crate) struct Query {
     pub from: CommandSource,
     pub cause: Cause,
     pub types: Arc<FunctionType>,
@@ -105,7 +105,7 @@ pub struct Query {
 }
 
 /// A replica and its waiting callers.
-pub struct Replica {
+pub(crate) struct Replica {
     pub name: String,
     pub member: Member<Engine>,
     pub published: PublishedState,
@@ -136,7 +136,7 @@ pub struct Replica {
 }
 
 /// A running host.
-pub struct Node {
+pub(crate) struct Node {
     pub log: Log,
     pub store: Store,
     /// Snapshots that other hosts may fetch.
@@ -155,7 +155,7 @@ pub struct Node {
 }
 
 /// A started replica and its initial outputs.
-pub struct StartedReplica {
+pub(crate) struct StartedReplica {
     pub group: GroupId,
     /// The index just before its log.
     pub start: u64,
@@ -165,7 +165,7 @@ pub struct StartedReplica {
 
 /// The reason a host fails to start.
 #[derive(Debug, thiserror::Error)]
-pub enum StartError {
+pub(crate) enum StartError {
     #[error(transparent)]
     Recovery(#[from] RecoveryError),
     #[error(transparent)]
@@ -180,7 +180,7 @@ pub enum StartError {
 
 impl StartError {
     /// Whether the only problem is a full disk.
-    pub fn is_full(&self) -> bool {
+    pub(crate) fn is_full(&self) -> bool {
         match self {
             Self::Recovery(error) => error.is_full(),
             Self::Append(error) => *error == wal::AppendError::Full,
@@ -192,7 +192,7 @@ impl StartError {
 
 impl Node {
     /// Starts a host from its disk.
-    pub fn start(
+    pub(crate) fn start(
         host: &SimHost,
         hosts: &[HostName],
         plan: &Plan,
@@ -329,7 +329,7 @@ impl Node {
         clippy::too_many_arguments,
         reason = "every replica needs these to start"
     )]
-    pub fn begin_added(
+    pub(crate) fn begin_added(
         &mut self,
         host: &SimHost,
         group: GroupId,
@@ -351,7 +351,7 @@ impl Node {
     }
 
     /// Returns the group of a service.
-    pub fn find(&self, service: &str) -> Option<GroupId> {
+    pub(crate) fn find(&self, service: &str) -> Option<GroupId> {
         self.replicas
             .iter()
             .find(|(_, replica)| replica.name == service)
@@ -360,7 +360,7 @@ impl Node {
 
     /// Freezes the changes since the last checkpoint in all groups. Returns nothing if no group has
     /// any.
-    pub fn freeze(&mut self, plan: &Plan) -> Vec<Fold> {
+    pub(crate) fn freeze(&mut self, plan: &Plan) -> Vec<Fold> {
         let mut folds = Vec::new();
         for (id, replica) in &mut self.replicas {
             let fetching = replica.fetching.as_ref();

@@ -96,7 +96,7 @@ pub(super) fn query(
 pub(super) struct HostInspector<'a>(&'a SimHost);
 
 impl<'a> HostInspector<'a> {
-    pub fn on(host: &'a SimHost) -> Self {
+    pub(crate) fn on(host: &'a SimHost) -> Self {
         Self(host)
     }
 }

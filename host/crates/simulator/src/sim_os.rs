@@ -11,12 +11,12 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// A seeded entropy source.
-pub struct SimEntropy(Mutex<Random>);
+pub(crate) struct SimEntropy(Mutex<Random>);
 
 impl SimEntropy {
     /// Creates a generator from `seed`.
     #[must_use]
-    pub fn new(seed: u64) -> Self {
+    pub(crate) fn new(seed: u64) -> Self {
         Self(Mutex::new(Random::new(seed)))
     }
 }
@@ -55,7 +55,7 @@ impl Network for NoNetwork {
 
 /// Builds the [`Os`] of a simulated host, whose log and state are on `blocks`.
 #[must_use]
-pub fn os(clock: &Arc<SimClock>, seed: u64, blocks: Arc<dyn bookshop_os::BlockDisk>) -> Os {
+pub(crate) fn os(clock: &Arc<SimClock>, seed: u64, blocks: Arc<dyn bookshop_os::BlockDisk>) -> Os {
     Os {
         clock: Arc::clone(clock) as Arc<dyn Clock>,
         // Whole files are read only before a simulation starts.

@@ -8,7 +8,7 @@ use bookshop_os::fake::random::Random;
 
 /// The fault rates of one seed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Swarm {
+pub(crate) struct Swarm {
     /// Mean time between host crashes, in microseconds.
     pub end_us: Option<u64>,
     /// Mean time between pauses.
@@ -53,7 +53,7 @@ const PART_DOUBLINGS: u64 = 8;
 impl Swarm {
     /// Draws the fault rates for a seed.
     #[must_use]
-    pub fn of(plan: &Plan, random: &mut Random) -> Self {
+    pub(crate) fn of(plan: &Plan, random: &mut Random) -> Self {
         let faults = plan.faults;
         if plan.hosts == 1 {
             return Self::alone(faults);

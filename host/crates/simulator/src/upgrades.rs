@@ -40,7 +40,7 @@ pub(super) fn writer(slot: &Slot, form: u64, mutant: Option<AnyMutant>) -> Optio
 
 impl SimHost {
     /// Clears the upgrade state that exists only in memory.
-    pub fn forget_upgrades(&mut self) {
+    pub(crate) fn forget_upgrades(&mut self) {
         self.ready.clear();
         for slot in self.services.iter() {
             slot.set_former(None);

@@ -103,7 +103,7 @@ pub trait Inspector {
 }
 
 /// The default caller name that services see in a simulation.
-pub const CALLER: &str = "simulation";
+pub(crate) const CALLER: &str = "simulation";
 
 /// The clients' calls and expectations. The checking methods return a description of any violation.
 pub trait Workload {

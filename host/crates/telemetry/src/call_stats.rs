@@ -13,7 +13,7 @@ use std::time::Duration;
 
 /// The window for recent statistics: long enough for percentiles of a rarely called service, short
 /// enough to show changes.
-pub const RECENT: Duration = Duration::from_secs(60);
+pub(crate) const RECENT: Duration = Duration::from_secs(60);
 /// The interval between marks. The recent window may be longer by up to this much.
 pub const MARK_EVERY: Duration = Duration::from_secs(10);
 

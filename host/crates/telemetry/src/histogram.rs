@@ -110,7 +110,7 @@ impl Snapshot {
     /// Returns the cumulative count for each of the ascending `bounds`. A bucket counts towards a
     /// bound if its midpoint does not exceed the bound.
     #[must_use]
-    pub fn up_to(&self, bounds: &[Duration]) -> Vec<u64> {
+    pub(crate) fn up_to(&self, bounds: &[Duration]) -> Vec<u64> {
         let mut buckets = self.buckets.iter().peekable();
         let mut below = 0u64;
         let count = |bound: &Duration| {

@@ -1,14 +1,16 @@
 //! Observability: the log, per-service metrics and traces.
 
+#![warn(unreachable_pub)]
+
 use bookshop_os::{Clock, console, json_stderr};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 pub mod call_stats;
-pub mod callers;
-pub mod counters;
+mod callers;
+mod counters;
 pub mod exposition;
-pub mod fields;
+mod fields;
 pub mod histogram;
 pub mod log_ring;
 mod masking;
@@ -95,7 +97,13 @@ impl Log {
     /// Logs one line with structured fields. Control characters and bidirectional marks are
     /// escaped, so a guest cannot forge lines or control the terminal. Customer and payment data is
     /// [`masked`].
-    pub fn line_with(&self, level: Level, service: Option<&str>, message: &str, fields: Fields) {
+    pub(crate) fn line_with(
+        &self,
+        level: Level,
+        service: Option<&str>,
+        message: &str,
+        fields: Fields,
+    ) {
         let record = LogRecord {
             sequence: 0,
             wall_ms: u64::try_from(self.0.clock.wall().as_millis()).unwrap_or(u64::MAX),

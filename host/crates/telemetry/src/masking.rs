@@ -18,7 +18,7 @@ const DOMAIN_BYTES_MAX: usize = 255;
 
 /// Returns `text` with the sensitive data masked.
 #[must_use]
-pub fn masked(text: &str) -> Cow<'_, str> {
+pub(crate) fn masked(text: &str) -> Cow<'_, str> {
     let mut found = Vec::new();
     codes(text, &mut found);
     cards(text, &mut found);

@@ -19,7 +19,7 @@ use series::Series;
 pub use series::{Change, Kind, Value};
 
 /// Maximum number of metrics per service on one host.
-pub const METRICS_MAX: usize = 64;
+pub(crate) const METRICS_MAX: usize = 64;
 /// Maximum number of label combinations across a service's metrics. Beyond it, each metric gets one
 /// overflow series with the value `others` in every label.
 pub const SERIES_MAX: usize = 512;

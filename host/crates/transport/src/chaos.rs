@@ -27,7 +27,7 @@ pub use rule::{Delay, ExpiringValue, Fault, Rule, milliseconds};
 /// small.
 pub const DELAY_MAX: Duration = Duration::from_secs(60);
 /// Maximum duration of a timed fault. For a longer fault, omit the duration and heal it explicitly.
-pub const LASTS_MAX: Duration = Duration::from_secs(24 * 3600);
+pub(crate) const LASTS_MAX: Duration = Duration::from_secs(24 * 3600);
 
 /// The outcome for one message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -24,7 +24,7 @@ const ENOUGH_BYTES: usize = 4 << 10;
 const JOIN_WITHIN: Duration = Duration::from_millis(20);
 
 /// A body with the same content in fewer chunks.
-pub struct CoalescedBody {
+pub(crate) struct CoalescedBody {
     body: Body,
     clock: Arc<dyn Clock>,
     /// Buffered small chunks.
@@ -38,7 +38,7 @@ pub struct CoalescedBody {
 
 impl CoalescedBody {
     /// Wraps `body` to coalesce its chunks.
-    pub fn new(body: Body, clock: Arc<dyn Clock>) -> Self {
+    pub(crate) fn new(body: Body, clock: Arc<dyn Clock>) -> Self {
         Self {
             body,
             clock,

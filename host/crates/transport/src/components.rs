@@ -20,7 +20,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The path prefix for components. The digest follows it.
-pub const COMPONENT_PATH: &str = "/component/";
+pub(crate) const COMPONENT_PATH: &str = "/component/";
 
 /// Timeout for a `HEAD` request. A live host responds immediately, because it checked all its
 /// components at startup.
@@ -83,7 +83,7 @@ impl ComponentClient {
     ///
     /// # Errors
     /// See [`ComponentTransferError`].
-    pub async fn hand(
+    pub(crate) async fn hand(
         &self,
         host: usize,
         digest: &str,

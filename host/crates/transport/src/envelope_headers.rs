@@ -36,7 +36,7 @@ const CALLER_MAX: usize = 80;
 /// An envelope header is missing or invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("the header {header} is {problem}")]
-pub struct EnvelopeHeaderError {
+pub(crate) struct EnvelopeHeaderError {
     /// The header's name.
     pub header: &'static str,
     /// A description of the problem.
@@ -44,7 +44,7 @@ pub struct EnvelopeHeaderError {
 }
 
 /// Writes `envelope` as headers. `now` is on this host's monotonic clock.
-pub fn write(envelope: &Envelope, now: Duration, headers: &mut HeaderMap) {
+pub(crate) fn write(envelope: &Envelope, now: Duration, headers: &mut HeaderMap) {
     let left = envelope.deadline.saturating_sub(now);
     let left = left - NETWORK_MARGIN.min(left / 10);
     if let Ok(trace) = HeaderValue::try_from(envelope.trace_parent().to_string()) {
@@ -83,7 +83,7 @@ fn different(mut value: HeaderValue) -> HeaderValue {
 ///
 /// # Errors
 /// [`EnvelopeHeaderError`]: a required header is missing, or a header is invalid.
-pub fn read(headers: &HeaderMap, now: Duration) -> Result<Envelope, EnvelopeHeaderError> {
+pub(crate) fn read(headers: &HeaderMap, now: Duration) -> Result<Envelope, EnvelopeHeaderError> {
     let text = |header: &HeaderName, name: &'static str| {
         let value = headers.get(header).ok_or(EnvelopeHeaderError {
             header: name,
@@ -153,7 +153,7 @@ pub fn read(headers: &HeaderMap, now: Duration) -> Result<Envelope, EnvelopeHead
 }
 
 /// Removes the headers that only hosts may set.
-pub fn strip(headers: &mut HeaderMap) {
+pub(crate) fn strip(headers: &mut HeaderMap) {
     for name in [
         TRACEPARENT,
         TIMEOUT,

@@ -17,7 +17,7 @@ const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// # Errors
 /// The peer is not another host of this cluster, or did not authenticate in time. The message
 /// describes the problem.
-pub async fn shake_hands<S: AsyncRead + AsyncWrite + Unpin>(
+pub(crate) async fn shake_hands<S: AsyncRead + AsyncWrite + Unpin>(
     stream: S,
     peers: &Peers,
     credentials: &Credentials,

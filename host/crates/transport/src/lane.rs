@@ -20,17 +20,17 @@ pub enum Lane {
 
 /// Arguments of at least this size use the bulk lane, because sending them takes longer than an
 /// entire small call.
-pub const BULK_BYTES_MIN: usize = 64 << 10;
+pub(crate) const BULK_BYTES_MIN: usize = 64 << 10;
 
 /// Values are read as they arrive, so the window only has to cover a high-latency link.
 const VALUES_WINDOW_BYTES: u32 = 1 << 20;
 /// Bytes buffered for a body whose reader (client or handler) has stalled. 2048 such bodies use 512
 /// MiB. On a 20 ms link, one body transfers at up to 12 MB/s.
-pub const FORWARD_WINDOW_BYTES: u32 = 256 << 10;
+pub(crate) const FORWARD_WINDOW_BYTES: u32 = 256 << 10;
 /// The connection-level flow-control window. It is the HTTP/2 maximum (RFC 9113, section 6.9.1), so
 /// only the stream windows apply. Stalled bodies would otherwise fill it and block all others. The
 /// allowed number of small unread frames also scales with it.
-pub const CONNECTION_WINDOW_BYTES: u32 = (1 << 31) - 1;
+pub(crate) const CONNECTION_WINDOW_BYTES: u32 = (1 << 31) - 1;
 
 /// The connection-level window for responses that are read as they arrive. Without this limit, a
 /// host that is slower than its peer would buffer the results of all its calls.
@@ -42,7 +42,7 @@ impl Lane {
 
     /// Returns the lane for a call of the given size.
     #[must_use]
-    pub fn of_call(bytes: usize) -> Self {
+    pub(crate) fn of_call(bytes: usize) -> Self {
         if bytes < BULK_BYTES_MIN {
             Self::Call
         } else {
@@ -63,7 +63,7 @@ impl Lane {
 
     /// Returns the connection-level flow-control window for responses.
     #[must_use]
-    pub fn answers_window_bytes(self) -> u32 {
+    pub(crate) fn answers_window_bytes(self) -> u32 {
         match self {
             Self::Control | Self::Call | Self::Bulk => ANSWERS_WINDOW_BYTES,
             Self::Forward => CONNECTION_WINDOW_BYTES,
@@ -72,7 +72,7 @@ impl Lane {
 
     /// Returns the per-stream flow-control window.
     #[must_use]
-    pub fn window_bytes(self) -> u32 {
+    pub(crate) fn window_bytes(self) -> u32 {
         match self {
             Self::Control | Self::Call | Self::Bulk => VALUES_WINDOW_BYTES,
             Self::Forward => FORWARD_WINDOW_BYTES,

@@ -6,6 +6,8 @@
 //! replicas use separate connections and a separate format: see [`replicas`]. [`components`]
 //! transfers code.
 
+#![warn(unreachable_pub)]
+
 use bookshop_os::Os;
 use bookshop_telemetry::Log;
 use bookshop_telemetry::rate::TokenBucket;
@@ -14,15 +16,15 @@ use std::sync::{Mutex, PoisonError};
 
 pub mod backpressure;
 pub mod chaos;
-pub mod coalesce;
+mod coalesce;
 pub mod component_replication;
 pub mod components;
-pub mod envelope_headers;
-pub mod handshake;
+mod envelope_headers;
+mod handshake;
 pub mod handshake_slots;
 pub mod incoming;
-pub mod lane;
-pub mod message;
+mod lane;
+mod message;
 pub mod outgoing;
 pub mod peers;
 pub mod probe;

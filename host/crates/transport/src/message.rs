@@ -29,11 +29,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 /// The hashes of the caller's argument and result types for a function.
-pub const TYPE: HeaderName = HeaderName::from_static("bookshop-type");
+pub(crate) const TYPE: HeaderName = HeaderName::from_static("bookshop-type");
 /// The target service of a forwarded HTTP request.
-pub const SERVICE: HeaderName = HeaderName::from_static("bookshop-service");
+pub(crate) const SERVICE: HeaderName = HeaderName::from_static("bookshop-service");
 /// Marks a response that comes from the host and not from the handler. The value is the error code.
-pub const ERROR: HeaderName = HeaderName::from_static("bookshop-error");
+pub(crate) const ERROR: HeaderName = HeaderName::from_static("bookshop-error");
 /// Client headers that collide with envelope headers, and the names that carry them between hosts.
 const OF_CLIENT: [(HeaderName, HeaderName); 2] = [
     (
@@ -48,20 +48,20 @@ const OF_CLIENT: [(HeaderName, HeaderName); 2] = [
 /// The original scheme of a forwarded request. The HTTP/2 hop has no other field for it.
 const SCHEME: HeaderName = HeaderName::from_static("bookshop-scheme");
 /// The media type of values in binary form.
-pub const VALUES: &str = "application/vnd.bookshop.values";
+pub(crate) const VALUES: &str = "application/vnd.bookshop.values";
 
 /// Marks the response of a host that does not know a call's types.
-pub const UNKNOWN_TYPES: HeaderName = HeaderName::from_static("bookshop-unknown-types");
+pub(crate) const UNKNOWN_TYPES: HeaderName = HeaderName::from_static("bookshop-unknown-types");
 
 /// The path prefix for sending function types.
-pub const TYPES_PATH: &str = "/types/";
+pub(crate) const TYPES_PATH: &str = "/types/";
 
 /// The path prefix for waiting for changes.
-pub const WAIT_PATH: &str = "/changes/";
+pub(crate) const WAIT_PATH: &str = "/changes/";
 
 /// A request to wait for changes to a service.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct WaitRequestBody {
+pub(crate) struct WaitRequestBody {
     /// The position that the caller has already seen.
     pub after: u64,
     /// The maximum time to wait.
@@ -70,7 +70,7 @@ pub struct WaitRequestBody {
 
 /// The result of a wait.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct WaitResponseBody {
+pub(crate) struct WaitResponseBody {
     /// The service's current position. Unchanged after a timeout.
     pub position: u64,
 }
@@ -83,9 +83,9 @@ const ENCODED_BYTES_BASE: u64 = 64;
 
 /// Maximum request header size, as counted by [`header_bytes`]. It is twice the front's limit for
 /// clients, which leaves space for the envelope.
-pub const REQUEST_HEADER_BYTES_MAX: u32 = 128 << 10;
+pub(crate) const REQUEST_HEADER_BYTES_MAX: u32 = 128 << 10;
 /// Maximum response header size: twice what wasmtime lets a handler send.
-pub const ANSWER_HEADER_BYTES_MAX: u32 = 256 << 10;
+pub(crate) const ANSWER_HEADER_BYTES_MAX: u32 = 256 << 10;
 /// The HTTP/2 overhead per header, in addition to its name and value (RFC 9113, section 6.5.2).
 const HEADER_BYTES_EACH: usize = 32;
 
@@ -102,7 +102,7 @@ const HOP_BY_HOP: [&str; 7] = [
 
 /// An error while reading a body.
 #[derive(Debug, thiserror::Error)]
-pub enum ReadError {
+pub(crate) enum ReadError {
     /// The body exceeds the limit. No more than the limit was buffered.
     #[error("it exceeds {0} bytes")]
     TooLarge(u64),
@@ -116,7 +116,7 @@ pub enum ReadError {
 ///
 /// # Errors
 /// See [`ReadError`].
-pub async fn read(mut body: Incoming, bytes_max: u64) -> Result<Bytes, ReadError> {
+pub(crate) async fn read(mut body: Incoming, bytes_max: u64) -> Result<Bytes, ReadError> {
     let encoded_max = bytes_max
         .saturating_mul(ENCODED_BYTES_PER_BYTE)
         .saturating_add(ENCODED_BYTES_BASE);
@@ -149,7 +149,7 @@ pub async fn read(mut body: Incoming, bytes_max: u64) -> Result<Bytes, ReadError
 /// Builds the response to a call with unknown types. The caller may send the types and retry, or
 /// else fails with `error`.
 #[must_use]
-pub fn unknown_types(error: &CallError) -> Response<Body> {
+pub(crate) fn unknown_types(error: &CallError) -> Response<Body> {
     let mut response = failure(error);
     let headers = response.headers_mut();
     headers.insert(UNKNOWN_TYPES, HeaderValue::from_static("1"));
@@ -158,13 +158,17 @@ pub fn unknown_types(error: &CallError) -> Response<Body> {
 
 /// Builds an error response.
 #[must_use]
-pub fn failure(error: &CallError) -> Response<Body> {
+pub(crate) fn failure(error: &CallError) -> Response<Body> {
     refusal(error, None, 0)
 }
 
 /// Builds an error response that includes the leader, for a host with a replica of the service.
 #[must_use]
-pub fn refusal(error: &CallError, led: Option<&LeaderReport>, partition: u32) -> Response<Body> {
+pub(crate) fn refusal(
+    error: &CallError,
+    led: Option<&LeaderReport>,
+    partition: u32,
+) -> Response<Body> {
     let body = json!({ "error": error_wire::to_json(error), "led": led, "partition": partition })
         .to_string();
     let mut response = Response::new(full(body.into()));
@@ -181,7 +185,7 @@ pub fn refusal(error: &CallError, led: Option<&LeaderReport>, partition: u32) ->
 /// Returns the size of the headers as HTTP/2 counts it. Check this before sending: exceeding the
 /// peer's limit would close the connection and fail everything in flight on it.
 #[must_use]
-pub fn header_bytes(headers: &HeaderMap) -> usize {
+pub(crate) fn header_bytes(headers: &HeaderMap) -> usize {
     let bytes = |(name, value): (&HeaderName, &HeaderValue)| {
         name.as_str().len() + value.len() + HEADER_BYTES_EACH
     };
@@ -190,7 +194,7 @@ pub fn header_bytes(headers: &HeaderMap) -> usize {
 
 /// Builds a body from in-memory bytes.
 #[must_use]
-pub fn full(bytes: Bytes) -> Body {
+pub(crate) fn full(bytes: Bytes) -> Body {
     Full::new(bytes)
         .map_err(|never| match never {})
         .boxed_unsync()
@@ -198,7 +202,7 @@ pub fn full(bytes: Bytes) -> Body {
 
 /// Rewrites an external HTTP request for forwarding to a peer. First removes the headers that only
 /// hosts may set.
-pub fn prepare_forward(request: &mut Request<Body>, service: &str) {
+pub(crate) fn prepare_forward(request: &mut Request<Body>, service: &str) {
     let scheme = request.uri().scheme_str().unwrap_or("http").to_owned();
     let authority = authority(request);
     let path = request.uri().path_and_query().cloned();
@@ -228,7 +232,7 @@ pub fn prepare_forward(request: &mut Request<Body>, service: &str) {
 }
 
 /// Restores a forwarded request to its original form.
-pub fn restore_forward(request: &mut Request<Body>) {
+pub(crate) fn restore_forward(request: &mut Request<Body>) {
     let scheme = request
         .headers()
         .get(SCHEME)

@@ -15,7 +15,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::sync::watch;
 
-pub mod leaders;
+pub(crate) mod leaders;
 mod location;
 mod peer;
 mod view;
@@ -185,7 +185,7 @@ impl Peers {
     /// Returns whether commands may be sent to a peer that became leader at `elected`. A peer that
     /// failed before then has recovered. One that failed later may have triggered a new election.
     #[must_use]
-    pub fn may_lead(&self, index: usize, elected: Duration) -> bool {
+    pub(crate) fn may_lead(&self, index: usize, elected: Duration) -> bool {
         let view = self.peers[index].view.load();
         match &view.health {
             Health::Unknown | Health::Up => true,
@@ -194,7 +194,7 @@ impl Peers {
     }
 
     /// Records that a replica message arrived from a peer.
-    pub fn heard_replica(&self, index: usize) {
+    pub(crate) fn heard_replica(&self, index: usize) {
         let now = micros(self.os.clock.monotonic());
         self.peers[index].heard_us.store(now, Ordering::Relaxed);
     }
@@ -203,7 +203,7 @@ impl Peers {
     /// timeout. A command sent now might vanish with an unknown outcome. Returns `false` again once
     /// a successor would have been elected.
     #[must_use]
-    pub fn is_silent(&self, index: usize) -> bool {
+    pub(crate) fn is_silent(&self, index: usize) -> bool {
         let heard = self.peers[index].heard_us.load(Ordering::Relaxed);
         let heard = (heard > 0).then(|| Duration::from_micros(heard));
         let now = self.os.clock.monotonic();
@@ -247,7 +247,7 @@ impl Peers {
     /// Explains why no peer can serve a call, with one clause per configured host. Empty if the
     /// service has no other hosts.
     #[must_use]
-    pub fn why_not(&self, service: ServiceId) -> String {
+    pub(crate) fn why_not(&self, service: ServiceId) -> String {
         let now = self.os.clock.monotonic();
         let Some(places) = self.placements.get(service.0 as usize) else {
             return String::new();
@@ -342,14 +342,14 @@ impl Peers {
 
     /// Returns whether a peer is restarting and expected back soon.
     #[must_use]
-    pub fn is_awaited(&self, index: usize) -> bool {
+    pub(crate) fn is_awaited(&self, index: usize) -> bool {
         let back_by = self.peers[index].record().back_by;
         back_by.is_some_and(|moment| self.os.clock.monotonic() < moment)
     }
 
     /// Returns whether any host of the service is restarting and expected back soon.
     #[must_use]
-    pub fn has_awaited(&self, service: ServiceId) -> bool {
+    pub(crate) fn has_awaited(&self, service: ServiceId) -> bool {
         let places = self.placements.get(service.0 as usize);
         let mut places = places.into_iter().flatten();
         places.any(|index| self.is_awaited(*index))

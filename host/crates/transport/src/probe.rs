@@ -27,7 +27,7 @@ use tokio::sync::watch;
 pub const PATH: &str = "/probe";
 /// Maximum probe size. Fits the maximum number of replicated services per host, all with long
 /// names.
-pub const PROBE_BYTES_MAX: usize = 4096 * 512;
+pub(crate) const PROBE_BYTES_MAX: usize = 4096 * 512;
 
 /// A host's next lifecycle step.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -83,7 +83,7 @@ pub struct ProbeBuilder {
 impl ProbeBuilder {
     /// Returns the host's current introduction.
     #[must_use]
-    pub fn introduction(&self) -> ProbeMessage {
+    pub(crate) fn introduction(&self) -> ProbeMessage {
         let state = |slot: &bookshop_services::Slot| {
             let state = slot.state();
             (slot.service.name.to_string(), state.name().to_owned())

@@ -134,7 +134,7 @@ impl PeerConnections {
     ///
     /// # Errors
     /// See [`ExchangeError`].
-    pub async fn exchange_before(
+    pub(crate) async fn exchange_before(
         &self,
         index: usize,
         lane: Lane,

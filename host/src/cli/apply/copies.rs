@@ -37,7 +37,7 @@ impl Status {
 }
 
 /// Returns the groups of services that gain hosts or partitions.
-pub fn grown(before: &Config, after: &Config) -> Vec<String> {
+pub(super) fn grown(before: &Config, after: &Config) -> Vec<String> {
     let has_more = |service: &&ServiceConfig| {
         let before = before.service(service.name.as_str());
         let before = before.filter(|before| before.replicated.is_some());
@@ -58,7 +58,7 @@ pub fn grown(before: &Config, after: &Config) -> Vec<String> {
 /// # Errors
 /// Replicas are still being created at `until`. This is no reason to roll back, so it has a
 /// dedicated exit code.
-pub async fn wait(
+pub(super) async fn wait(
     mut services: Vec<String>,
     until: Duration,
     config: &Config,

@@ -13,7 +13,7 @@ use std::path::Path;
 
 /// Applies the file at `path` through `admin`, unless it has been applied before, and prints the
 /// outcome.
-pub async fn put_in_force(path: &Path, admin: Admin, os: &Os) {
+pub(crate) async fn put_in_force(path: &Path, admin: Admin, os: &Os) {
     let said = match compare(path, admin, os).await {
         Ok(Some(said)) => said,
         Ok(None) => return,

@@ -34,7 +34,7 @@ const COMPONENT_WITHIN: Duration = Duration::from_secs(60);
 const BY_BYTES_MAX: usize = 128;
 
 /// A file with the components that it names.
-pub struct Proposal {
+pub(crate) struct Proposal {
     /// The parsed file.
     pub config: Config,
     text: String,
@@ -52,7 +52,7 @@ impl Proposal {
     ///
     /// # Errors
     /// The file is invalid, or a component is missing.
-    pub async fn read(path: &Path, os: &Os) -> Result<Self, Failure> {
+    pub(crate) async fn read(path: &Path, os: &Os) -> Result<Self, Failure> {
         let opened = OpenedClusterFile::read(path, os)?;
         fetch::components(&opened.config, os).await?;
         let config = opened.config.clone();
@@ -78,7 +78,7 @@ impl Proposal {
     ///
     /// # Errors
     /// This version cannot parse the revision's file.
-    pub fn again(value: Value) -> Result<Self, Failure> {
+    pub(crate) fn again(value: Value) -> Result<Self, Failure> {
         let path = PathBuf::from(format!("revision {}", value.revision));
         Ok(Self {
             config: Config::parse(&path, &value.config)?,
@@ -95,7 +95,7 @@ impl Proposal {
     ///
     /// # Errors
     /// This version cannot parse the active file.
-    pub fn with_component(
+    pub(crate) fn with_component(
         value: Value,
         component: Component,
         file: Option<(Digest, PathBuf)>,
@@ -111,14 +111,14 @@ impl Proposal {
 
     /// Makes [`changes`](Self::changes) compare with the actual state. Earlier versions of the host
     /// do not report it.
-    pub async fn with_data(self, admin: &Admin, os: &Os) -> Self {
+    pub(crate) async fn with_data(self, admin: &Admin, os: &Os) -> Self {
         let data = admin.get(os, "/v1/data", WITHIN).await.ok();
         Self { data, ..self }
     }
 
     /// Returns whether this proposal is identical to a revision.
     #[must_use]
-    pub fn is(&self, value: &Value) -> bool {
+    pub(crate) fn is(&self, value: &Value) -> bool {
         self.text == value.config && self.components == value.components
     }
 
@@ -128,7 +128,7 @@ impl Proposal {
     /// # Errors
     /// Some settings cannot change while the cluster runs. The error lists each with its position
     /// in the file.
-    pub fn changes(
+    pub(crate) fn changes(
         &self,
         value: &Value,
         losses: DataLossPolicy,
@@ -213,7 +213,12 @@ impl Proposal {
     ///
     /// # Errors
     /// The component is incompatible, or the host does not respond.
-    pub async fn check_fits(&self, current: &Value, admin: &Admin, os: &Os) -> Result<(), Failure> {
+    pub(crate) async fn check_fits(
+        &self,
+        current: &Value,
+        admin: &Admin,
+        os: &Os,
+    ) -> Result<(), Failure> {
         self.hand_over(admin, os).await?;
         let others = self
             .components
@@ -239,7 +244,7 @@ impl Proposal {
     ///
     /// # Errors
     /// The host does not respond, or refuses.
-    pub async fn put_in_force(
+    pub(crate) async fn put_in_force(
         self,
         base: u64,
         changes: &[Change],

@@ -15,7 +15,7 @@ const PATIENCE: Duration = Duration::from_secs(15);
 
 /// Waits until no reachable host has a replica of a service that is in `before` but not in `after`.
 /// Prints a notice on timeout.
-pub async fn wait(before: &Config, after: &Config, os: &Os) {
+pub(super) async fn wait(before: &Config, after: &Config, os: &Os) {
     let mut removed = StoredService::assumed(before);
     removed.retain(|it| {
         after

@@ -21,7 +21,7 @@ const PATIENCE: Duration = Duration::from_secs(120);
 
 /// Whether and how long a command waits for the hosts.
 #[derive(Debug, Args)]
-pub struct Waiting {
+pub(crate) struct Waiting {
     /// How long to wait for the rollout to all hosts
     #[arg(long, value_name = "TIME", default_value = "2min", value_parser = duration::parse)]
     wait: Duration,
@@ -42,13 +42,13 @@ impl Default for Waiting {
 impl Waiting {
     /// Returns whether to wait.
     #[must_use]
-    pub fn is_wanted(&self) -> bool {
+    pub(crate) fn is_wanted(&self) -> bool {
         !self.no_wait
     }
 
     /// Returns how long to wait for the hosts.
     #[must_use]
-    pub fn patience(&self) -> Duration {
+    pub(crate) fn patience(&self) -> Duration {
         self.wait
     }
 
@@ -57,7 +57,7 @@ impl Waiting {
     ///
     /// # Errors
     /// A host cannot run the revision, or some hosts did not switch in time.
-    pub async fn wait(
+    pub(crate) async fn wait(
         &self,
         config: &Config,
         revision: u64,

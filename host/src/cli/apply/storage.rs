@@ -68,7 +68,7 @@ impl Status {
 }
 
 /// Prints a warning for each limit that `after` lowers below the current usage.
-pub async fn warn(active: &Value, after: &Config, admin: &Admin, os: &Os) {
+pub(super) async fn warn(active: &Value, after: &Config, admin: &Admin, os: &Os) {
     let Ok(before) = Config::parse(&after.path, &active.config) else {
         return;
     };

@@ -11,12 +11,12 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
 /// The compilation target for components.
-pub const TARGET: &str = "wasm32-wasip2";
+pub(crate) const TARGET: &str = "wasm32-wasip2";
 /// The workspace's release profile for components.
 const PROFILE: &str = "component";
 /// Variables that may hold flags for native builds, such as a linker or CPU. Flags for components
 /// belong in the workspace or in `CARGO_TARGET_WASM32_WASIP2_RUSTFLAGS`.
-pub const NATIVE_FLAGS: &[&str] = &[
+pub(crate) const NATIVE_FLAGS: &[&str] = &[
     "RUSTFLAGS",
     "CARGO_ENCODED_RUSTFLAGS",
     "CARGO_BUILD_RUSTFLAGS",
@@ -26,7 +26,11 @@ pub const NATIVE_FLAGS: &[&str] = &[
 ///
 /// # Errors
 /// There is no workspace, or its toolchain cannot compile to WebAssembly.
-pub async fn prepare(workspace: &Path, os: &Os, progress: &dyn Progress) -> Result<(), BuildError> {
+pub(super) async fn prepare(
+    workspace: &Path,
+    os: &Os,
+    progress: &dyn Progress,
+) -> Result<(), BuildError> {
     if os.disk.modified(&workspace.join("Cargo.toml")).is_err() {
         return Err(BuildError::NoWorkspace {
             folder: workspace.to_owned(),
@@ -43,7 +47,11 @@ pub async fn prepare(workspace: &Path, os: &Os, progress: &dyn Progress) -> Resu
 ///
 /// # Errors
 /// Cargo cannot be run.
-pub async fn build(workspace: &Path, target: &Path, package: &str) -> Result<bool, BuildError> {
+pub(super) async fn build(
+    workspace: &Path,
+    target: &Path,
+    package: &str,
+) -> Result<bool, BuildError> {
     let program =
         cargo(workspace, target, package).map_err(|source| BuildError::Cargo { source })?;
     let status = program
@@ -55,7 +63,7 @@ pub async fn build(workspace: &Path, target: &Path, package: &str) -> Result<boo
 
 /// Checks and records the output of a successful build of `package` into `target` that began at
 /// `started`.
-pub fn made(
+pub(super) fn made(
     os: &Os,
     wasm: &Path,
     workspace: &Path,
@@ -109,7 +117,7 @@ fn cargo(workspace: &Path, target: &Path, package: &str) -> io::Result<Program> 
 ///
 /// # Errors
 /// There is no compiler, or the target cannot be installed.
-pub async fn ensure_target(
+pub(crate) async fn ensure_target(
     workspace: &Path,
     disk: &dyn Disk,
     progress: &dyn Progress,

@@ -15,7 +15,7 @@ use std::time::UNIX_EPOCH;
 
 /// Returns the reason why the component `wasm` must be rebuilt, or `None` if this command built it
 /// from the current sources.
-pub fn reason(disk: &dyn Disk, wasm: &Path, build: &BuildCommand) -> Option<Reason> {
+pub(super) fn reason(disk: &dyn Disk, wasm: &Path, build: &BuildCommand) -> Option<Reason> {
     let Ok(made) = disk.modified(wasm) else {
         return Some(Reason::Missing);
     };
@@ -48,7 +48,7 @@ pub fn reason(disk: &dyn Disk, wasm: &Path, build: &BuildCommand) -> Option<Reas
 
 /// Records the sources of an up-to-date component that has no record, so that later changes are
 /// found by content.
-pub fn adopt(disk: &dyn Disk, wasm: &Path, build: &BuildCommand) {
+pub(super) fn adopt(disk: &dyn Disk, wasm: &Path, build: &BuildCommand) {
     if Record::read(disk, wasm).is_none() {
         let files = sources::look(disk, &build.watch).files;
         note(
@@ -74,7 +74,7 @@ fn note(disk: &dyn Disk, wasm: &Path, build: &BuildCommand, sources: Sources) {
 
 /// How a build command's output is shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum OutputMode {
+pub(super) enum OutputMode {
     /// Streamed to the terminal.
     Own,
     /// Printed in one piece at the end, because other builds run concurrently.
@@ -83,7 +83,7 @@ pub enum OutputMode {
 
 /// Runs the command that builds the component `wasm` of `service`. First runs the install command
 /// if tools are missing.
-pub async fn build(
+pub(super) async fn build(
     service: &str,
     build: &BuildCommand,
     wasm: &Path,

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 
 /// An error that prevents a build.
 #[derive(Debug, thiserror::Error)]
-pub enum BuildError {
+pub(crate) enum BuildError {
     /// The configuration has no such service.
     #[error("no service {name} in the configuration; it has {known}")]
     UnknownService {

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use wasmtime::Engine;
 
 /// A component that could not be read or compiled.
-pub struct CompileFailure {
+pub(super) struct CompileFailure {
     /// The file.
     pub wasm: PathBuf,
     /// The reason.
@@ -17,7 +17,7 @@ pub struct CompileFailure {
 
 /// Ensures that machine code exists for each of `files`. Returns the number of files compiled and
 /// the failures.
-pub async fn compile(
+pub(super) async fn compile(
     files: &[PathBuf],
     engine: &Engine,
     compiler: &Compiler,

@@ -40,13 +40,13 @@ mod tools;
 #[cfg(test)]
 pub(crate) mod tests;
 
-pub use error::BuildError;
-pub use report::BuildReport;
-pub use staleness::Reason;
+pub(super) use error::BuildError;
+pub(super) use report::BuildReport;
+pub(super) use staleness::Reason;
 
 /// Arguments of `build`.
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(super) struct Arguments {
     /// The cluster file
     #[arg(default_value = "config/cluster.toml")]
     config: PathBuf,
@@ -59,7 +59,7 @@ pub struct Arguments {
 ///
 /// # Errors
 /// The configuration is invalid, or a component cannot be built or compiled.
-pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
+pub(super) async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     let config = check::read(&arguments.config, os)?;
     let services = (!arguments.services.is_empty()).then_some(arguments.services.as_slice());
     let report = build(&config, &target(&config), services, os, &Console::default()).await?;
@@ -84,7 +84,7 @@ pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
 /// # Errors
 /// A component fails to build. Its author is working on it, so running an older build would be
 /// misleading.
-pub async fn prepare(config: &Config, os: &Os) -> Result<(), BuildError> {
+pub(super) async fn prepare(config: &Config, os: &Os) -> Result<(), BuildError> {
     let report = build(config, &target(config), None, os, &Console::default()).await?;
     if !report.unbuilt.is_empty() {
         return Err(BuildError::Components(report.unbuilt.join(", ")));
@@ -102,7 +102,7 @@ pub async fn prepare(config: &Config, os: &Os) -> Result<(), BuildError> {
 ///
 /// # Errors
 /// A component cannot be built.
-pub async fn components(config: &Config, os: &Os) -> Result<(), BuildError> {
+pub(super) async fn components(config: &Config, os: &Os) -> Result<(), BuildError> {
     let services: Vec<&ServiceConfig> = config.own_services().collect();
     let mut report = BuildReport::default();
     let progress = Console::default();
@@ -128,7 +128,7 @@ pub async fn components(config: &Config, os: &Os) -> Result<(), BuildError> {
 
 /// Returns the reason why the component of `service` is stale, or `None` if it is up to date or
 /// built externally.
-pub fn staleness(config: &Config, service: &ServiceConfig, os: &Os) -> Option<Reason> {
+pub(super) fn staleness(config: &Config, service: &ServiceConfig, os: &Os) -> Option<Reason> {
     stale_in(config, &target(config), service, os)
 }
 
@@ -142,7 +142,7 @@ fn stale_in(config: &Config, target: &Path, service: &ServiceConfig, os: &Os) ->
 
 /// Returns a fingerprint that changes when a source of `service` is written, added, renamed or
 /// removed. For an externally built component, it tracks the component file.
-pub fn changed(config: &Config, service: &ServiceConfig, os: &Os) -> u64 {
+pub(super) fn changed(config: &Config, service: &ServiceConfig, os: &Os) -> u64 {
     let (disk, wasm) = (os.disk.as_ref(), service.wasm_path(&target(config)));
     fingerprint(&match &service.build {
         Some(Build::Cargo(_)) => staleness::files(disk, &wasm, &config.workspace()),
@@ -152,7 +152,7 @@ pub fn changed(config: &Config, service: &ServiceConfig, os: &Os) -> u64 {
 }
 
 /// Like [`changed`], for the files that `service` reads through `files` and `stdin`.
-pub fn given(service: &ServiceConfig, os: &Os) -> u64 {
+pub(super) fn given(service: &ServiceConfig, os: &Os) -> u64 {
     let around = &service.surroundings;
     let paths: Vec<PathBuf> = around.files.iter().chain(&around.stdin).cloned().collect();
     let files_max = usize::try_from(service.limits.files_bytes / ENTRY_BYTES).unwrap_or(usize::MAX);
@@ -169,7 +169,7 @@ fn fingerprint(files: &[PathBuf]) -> u64 {
 }
 
 /// Returns cargo's target directory for the workspace of `config`.
-pub fn target(config: &Config) -> PathBuf {
+pub(super) fn target(config: &Config) -> PathBuf {
     config.cargo_target(process::variable("CARGO_TARGET_DIR"))
 }
 
@@ -179,7 +179,7 @@ pub fn target(config: &Config) -> PathBuf {
 ///
 /// # Errors
 /// Nothing could be built at all.
-pub async fn build(
+pub(super) async fn build(
     config: &Config,
     target: &Path,
     services: Option<&[String]>,

@@ -13,7 +13,7 @@ use std::task::Poll;
 
 /// Runs the build commands of all services that have one, one per core at a time. Most commands
 /// install something first or use a single core.
-pub async fn build(
+pub(super) async fn build(
     target: &Path,
     stale: &[(&ServiceConfig, &Build, Reason)],
     os: &Os,

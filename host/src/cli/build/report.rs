@@ -6,7 +6,7 @@ use std::time::Duration;
 
 /// The result of [`build`].
 #[derive(Debug, Default)]
-pub struct BuildReport {
+pub(crate) struct BuildReport {
     /// Services whose component was built, with the reason.
     pub built: Vec<(String, Reason)>,
     /// Services whose component failed to build. The errors have already been printed.
@@ -24,7 +24,7 @@ pub struct BuildReport {
 impl BuildReport {
     /// Returns a one-line summary.
     #[must_use]
-    pub fn summary(&self) -> String {
+    pub(crate) fn summary(&self) -> String {
         let failed: Vec<&str> = self
             .unbuilt
             .iter()

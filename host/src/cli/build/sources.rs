@@ -14,7 +14,7 @@ const WRITTEN: [&str; 3] = ["node_modules", "target", "__pycache__"];
 
 /// The current sources of a component.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct SourceFiles {
+pub(super) struct SourceFiles {
     /// The files.
     pub files: Vec<PathBuf>,
     /// A path listed in the cluster file that does not exist.
@@ -24,13 +24,13 @@ pub struct SourceFiles {
 }
 
 /// Finds the sources in `watch`, recursing into directories.
-pub fn look(disk: &dyn Disk, watch: &[PathBuf]) -> SourceFiles {
+pub(super) fn look(disk: &dyn Disk, watch: &[PathBuf]) -> SourceFiles {
     find(disk, watch, FILES_MAX, is_source)
 }
 
 /// Finds up to `files_max` files in `watch`. Within directories, only paths that satisfy `wanted`
 /// are included.
-pub fn find(
+pub(super) fn find(
     disk: &dyn Disk,
     watch: &[PathBuf],
     files_max: usize,

@@ -14,7 +14,7 @@ use std::time::SystemTime;
 
 /// The reason why a component must be built.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Reason {
+pub(crate) enum Reason {
     /// The component does not exist.
     Missing,
     /// Cargo's dep-info file for it does not exist.
@@ -73,7 +73,7 @@ const PACKAGE_FILES: [&str; 2] = ["Cargo.toml", "build.rs"];
 
 /// Returns the reason why the component `wasm`, which cargo builds in `workspace`, must be built.
 /// Returns `None` if it is up to date.
-pub fn reason(disk: &dyn Disk, wasm: &Path, workspace: &Path) -> Option<Reason> {
+pub(super) fn reason(disk: &dyn Disk, wasm: &Path, workspace: &Path) -> Option<Reason> {
     let Ok(made) = disk.modified(wasm) else {
         return Some(Reason::Missing);
     };
@@ -87,7 +87,7 @@ pub fn reason(disk: &dyn Disk, wasm: &Path, workspace: &Path) -> Option<Reason> 
 }
 
 /// Returns the absolute paths of the input files of the component `wasm`, including optional ones.
-pub fn files(disk: &dyn Disk, wasm: &Path, workspace: &Path) -> Vec<PathBuf> {
+pub(super) fn files(disk: &dyn Disk, wasm: &Path, workspace: &Path) -> Vec<PathBuf> {
     let inputs = inputs(disk, wasm, &resolved(workspace)).unwrap_or_default();
     let paths: Vec<PathBuf> = inputs.into_iter().map(|input| input.path).collect();
     // Build scripts can also list whole directories.
@@ -115,7 +115,7 @@ fn recorded(disk: &dyn Disk, wasm: &Path) -> Option<Sources> {
 
 /// Records the sources of an up-to-date component that has no record, so that later changes are
 /// found by content.
-pub fn adopt(disk: &dyn Disk, wasm: &Path, workspace: &Path) {
+pub(super) fn adopt(disk: &dyn Disk, wasm: &Path, workspace: &Path) {
     if recorded(disk, wasm).is_none() {
         note(disk, wasm, workspace, |_| false);
     }
@@ -123,7 +123,12 @@ pub fn adopt(disk: &dyn Disk, wasm: &Path, workspace: &Path) {
 
 /// Records the current sources of the component, except for those that were edited while it was
 /// built.
-pub fn note(disk: &dyn Disk, wasm: &Path, workspace: &Path, is_edited: impl Fn(&Path) -> bool) {
+pub(super) fn note(
+    disk: &dyn Disk,
+    wasm: &Path,
+    workspace: &Path,
+    is_edited: impl Fn(&Path) -> bool,
+) {
     let (folder, files) = (resolved(workspace), files(disk, wasm, workspace));
     let mut sources = Sources::read(disk, &folder, &files);
     for file in files.iter().filter(|file| is_edited(file)) {
@@ -141,7 +146,12 @@ pub fn note(disk: &dyn Disk, wasm: &Path, workspace: &Path, is_edited: impl Fn(&
 }
 
 /// Makes cargo notice changed sources that are older than the component. Returns warnings.
-pub fn touch(disk: &dyn Disk, wasm: &Path, workspace: &Path, now: SystemTime) -> Vec<String> {
+pub(crate) fn touch(
+    disk: &dyn Disk,
+    wasm: &Path,
+    workspace: &Path,
+    now: SystemTime,
+) -> Vec<String> {
     let Some(before) = recorded(disk, wasm) else {
         return Vec::new();
     };

@@ -11,7 +11,7 @@ use std::time::Duration;
     clippy::disallowed_methods,
     reason = "tests on real files need a real directory"
 )]
-pub fn folder(name: &str) -> PathBuf {
+pub(crate) fn folder(name: &str) -> PathBuf {
     let folder = std::env::temp_dir().join(format!("bookshop-{name}-{}", std::process::id()));
     let _ = std::fs::remove_dir_all(&folder);
     std::fs::create_dir_all(&folder).expect("the directory can be created");

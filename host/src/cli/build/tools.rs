@@ -55,7 +55,7 @@ const SHELL: [&str; 19] = [
 
 /// Returns the first program in `command` that does not exist when run in `folder`. Names that need
 /// shell expansion are assumed to exist.
-pub fn missing<'a>(disk: &dyn Disk, command: &'a str, folder: &Path) -> Option<&'a str> {
+pub(super) fn missing<'a>(disk: &dyn Disk, command: &'a str, folder: &Path) -> Option<&'a str> {
     let search = process::variable("PATH").unwrap_or_default();
     // A directory on `PATH` may contain a subdirectory with the same name.
     let is_file = |path: &Path| disk.modified(path).is_ok() && disk.list(path).is_err();
@@ -80,7 +80,7 @@ fn programs(command: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Returns a message that `program` is missing, with an installation hint if one is known.
-pub fn remedy(program: &str) -> String {
+pub(super) fn remedy(program: &str) -> String {
     let name = program.rsplit('/').next().unwrap_or(program);
     match KNOWN.iter().find(|(known, _)| *known == name) {
         Some((_, remedy)) => format!("{program} is missing; {remedy}"),

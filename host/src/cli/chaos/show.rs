@@ -11,7 +11,7 @@ use clap::Args;
 use std::time::Duration;
 
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(crate) struct Arguments {
     /// Print everything as JSON
     #[arg(long)]
     json: bool,
@@ -23,7 +23,7 @@ pub struct Arguments {
 ///
 /// # Errors
 /// The host does not respond, or chaos is not enabled.
-pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
+pub(super) async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let faults: Faults = arguments.admin.get(os, "/v1/chaos", super::WITHIN).await?;
     if arguments.json {
         return Ok(output::json(&faults)?);

@@ -7,11 +7,11 @@ use std::str::FromStr;
 
 /// The hosts on one side: at least one, without duplicates.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Side(Vec<HostName>);
+pub(super) struct Side(Vec<HostName>);
 
 /// An error parsing a side.
 #[derive(Debug, thiserror::Error)]
-pub enum SideError {
+pub(super) enum SideError {
     /// An element is not a valid host name.
     #[error(transparent)]
     Name(#[from] InvalidValue),
@@ -41,7 +41,7 @@ impl FromStr for Side {
 ///
 /// # Errors
 /// A host is on both sides.
-pub fn links(one: &Side, other: &Side, is_one_way: bool) -> Result<Vec<Link>, Failure> {
+pub(super) fn links(one: &Side, other: &Side, is_one_way: bool) -> Result<Vec<Link>, Failure> {
     if let Some(host) = one.0.iter().find(|host| other.0.contains(host)) {
         return Err(Failure::usage(format!(
             "{host} is on both sides, but a host has no link to itself; specify different hosts"

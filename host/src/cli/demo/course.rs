@@ -10,7 +10,7 @@ use std::path::Path;
 const CLIENT: &str = "socket_client.wasm";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Course {
+pub(super) enum Course {
     /// An API, a worker and a database, any of which may be down
     Lab1,
     /// The same application with PostgreSQL, at DATABASE_URL
@@ -23,7 +23,7 @@ pub enum Course {
 
 impl Course {
     /// Returns the name of the course's cluster file and directory.
-    pub fn name(self) -> &'static str {
+    pub(super) fn name(self) -> &'static str {
         match self {
             Self::Lab1 => "lab1",
             Self::Lab1Postgres => "lab1-postgres",
@@ -33,7 +33,7 @@ impl Course {
     }
 
     /// Returns the application, or `None` if it is not embedded in this binary.
-    pub fn application(self) -> Option<Application> {
+    pub(super) fn application(self) -> Option<Application> {
         let mut application = embedded::application(self.name())?;
         if self == Self::Sockets {
             application
@@ -44,7 +44,7 @@ impl Course {
     }
 
     /// Returns a first command to try once the application runs in `folder`.
-    pub fn first_command(self, folder: &Path) -> String {
+    pub(crate) fn first_command(self, folder: &Path) -> String {
         match self {
             Self::Lab1 | Self::Lab1Postgres => "curl localhost:8280/process".into(),
             Self::Sockets => format!(

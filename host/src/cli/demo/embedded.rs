@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 /// Returns the application of `config/NAME.toml`, or `None` if it is not embedded.
-pub fn application(name: &str) -> Option<Application> {
+pub(super) fn application(name: &str) -> Option<Application> {
     let (_, text) = demos::CLUSTERS.iter().find(|it| it.0 == name)?;
     let config = Config::parse(Path::new(name), text).expect("embedded cluster files are tested");
     let (mut files, mut parts) = (BTreeMap::new(), BTreeMap::new());
@@ -27,7 +27,7 @@ pub fn application(name: &str) -> Option<Application> {
 }
 
 /// Returns a component by file name, or `None` if it is not embedded.
-pub fn component(file: impl AsRef<Path>) -> Option<Bytes> {
+pub(super) fn component(file: impl AsRef<Path>) -> Option<Bytes> {
     let found = demos::COMPONENTS
         .iter()
         .find(|it| Path::new(it.0) == file.as_ref());

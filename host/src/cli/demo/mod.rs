@@ -22,7 +22,7 @@ mod ports;
 const SHOP: &str = "cluster";
 
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(super) struct Arguments {
     /// Run this application, created by `pack`, instead of the embedded shop
     #[arg(hide = true)]
     application: Option<PathBuf>,
@@ -46,7 +46,7 @@ pub struct Arguments {
 /// # Errors
 /// The binary was built without the shop, there is no data directory, or the cluster fails to
 /// start.
-pub async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
+pub(super) async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     if let Some(course) = arguments.course {
         let name = course.name();
         let application = course.application().ok_or_else(|| not_inside(name, name))?;

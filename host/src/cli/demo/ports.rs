@@ -11,26 +11,26 @@ const KEYS: [&str; 4] = ["http", "peer", "api", "admin"];
 /// The first port of each kind, in the order of [`KEYS`]. The hosts use consecutive ports from
 /// there.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Ports([u16; 4]);
+pub(super) struct Ports([u16; 4]);
 
 impl Ports {
     /// The ports in the cluster file and the manual, which commands use by default.
-    pub const USUAL: Self = Self([8080, 7101, 7201, 9101]);
+    pub(crate) const USUAL: Self = Self([8080, 7101, 7201, 9101]);
     /// The highest first port that leaves space for all the others.
-    pub const FIRST_MAX: u16 = u16::MAX - HOSTS * 4;
+    pub(crate) const FIRST_MAX: u16 = u16::MAX - HOSTS * 4;
     /// Search range for fallback ports, below the ephemeral range.
     const OTHERS: std::ops::Range<u16> = 8100..9100;
 
     /// Returns consecutive ports starting at `first`.
     #[must_use]
-    pub fn from(first: u16) -> Self {
+    pub(super) fn from(first: u16) -> Self {
         Self([0, 1, 2, 3].map(|kind| first + kind * HOSTS))
     }
 
     /// Returns the default ports if they are free, otherwise the first free consecutive set, or
     /// `None`.
     #[must_use]
-    pub fn free(os: &Os) -> Option<Self> {
+    pub(super) fn free(os: &Os) -> Option<Self> {
         let others = Self::OTHERS.step_by(20).map(Self::from);
         let mut all = std::iter::once(Self::USUAL).chain(others);
         all.find(|ports| ports.are_free(os))
@@ -44,7 +44,7 @@ impl Ports {
 
     /// Returns the data directory name for a shop with these ports.
     #[must_use]
-    pub fn name(self) -> String {
+    pub(super) fn name(self) -> String {
         match self {
             Self::USUAL => "demo".to_owned(),
             Self([first, ..]) => format!("demo-{first}"),
@@ -53,7 +53,7 @@ impl Ports {
 
     /// Rewrites the application to use these ports, and `http` as the shop's listen address.
     #[must_use]
-    pub fn assign(self, application: Application, http: IpAddr) -> Application {
+    pub(crate) fn assign(self, application: Application, http: IpAddr) -> Application {
         let port = |host: u16, key: &str| {
             let kind = KEYS.iter().position(|it| *it == key)?;
             let address = match key {

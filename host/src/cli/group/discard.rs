@@ -13,7 +13,7 @@ use clap::Args;
 use serde_json::json;
 
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(crate) struct Arguments {
     /// The service, or one of its partitions as shown by `status`
     #[arg(value_name = "SERVICE", value_parser = str::parse::<GroupName>)]
     service: GroupName,
@@ -34,7 +34,7 @@ pub struct Arguments {
 ///
 /// # Errors
 /// The flag is missing, the host is running, or it has no such replica.
-pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
+pub(super) fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let config = arguments.place.config(os)?;
     let (host, service) = (storage::host(&config, &arguments.host)?, &arguments.service);
     if !arguments.accept_data_loss {

@@ -26,7 +26,7 @@ const CHANGE_WITHIN: Duration = Duration::from_secs(30);
 const SNAPSHOT_WITHIN: Duration = Duration::from_secs(300);
 
 #[derive(Debug, Subcommand)]
-pub enum Command {
+pub(super) enum Command {
     /// Show the replicas of a service
     #[command(after_help = "Example:\n  bookshop-host group members database")]
     Members(Members),
@@ -70,7 +70,7 @@ struct Status {
 }
 
 #[derive(Debug, Args)]
-pub struct Members {
+pub(super) struct Members {
     /// The service, or one of its partitions as shown by `status`
     #[arg(value_name = "SERVICE", value_parser = str::parse::<GroupName>)]
     service: GroupName,
@@ -82,7 +82,7 @@ pub struct Members {
 }
 
 #[derive(Debug, Args)]
-pub struct Transfer {
+pub(super) struct Transfer {
     /// The service, or one of its partitions as shown by `status`
     #[arg(value_name = "SERVICE", value_parser = str::parse::<GroupName>)]
     service: GroupName,
@@ -97,7 +97,7 @@ pub struct Transfer {
 }
 
 #[derive(Debug, Args)]
-pub struct Change {
+pub(super) struct Change {
     /// The service, or one of its partitions as shown by `status`
     #[arg(value_name = "SERVICE", value_parser = str::parse::<GroupName>)]
     service: GroupName,
@@ -112,7 +112,7 @@ pub struct Change {
 }
 
 #[derive(Debug, Args)]
-pub struct Snapshot {
+pub(super) struct Snapshot {
     /// The service, or one of its partitions as shown by `status`
     #[arg(value_name = "SERVICE", value_parser = str::parse::<GroupName>)]
     service: GroupName,
@@ -127,7 +127,7 @@ pub struct Snapshot {
 ///
 /// # Errors
 /// The host does not respond, the group is unknown, or the operation is refused.
-pub async fn run(command: Command, os: &Os) -> Result<(), Failure> {
+pub(super) async fn run(command: Command, os: &Os) -> Result<(), Failure> {
     match command {
         Command::Members(Members {
             service,

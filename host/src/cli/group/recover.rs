@@ -20,7 +20,7 @@ use std::time::Duration;
 const WITHIN: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(crate) struct Arguments {
     /// The service, or one of its partitions as shown by `status`
     #[arg(value_name = "SERVICE", value_parser = str::parse::<GroupName>)]
     service: GroupName,
@@ -41,7 +41,7 @@ pub struct Arguments {
 ///
 /// # Errors
 /// The flag is missing, the host is running or has no data, or a majority responds.
-pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
+pub(crate) async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let config = arguments.place.config(os)?;
     let host = crate::cli::storage::host(&config, &arguments.host)?;
     let service = arguments.service.service.as_str();

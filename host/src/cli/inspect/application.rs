@@ -11,7 +11,7 @@ use std::path::Path;
 
 /// Description of a packed application.
 #[derive(Debug, Serialize)]
-pub struct Description {
+pub(super) struct Description {
     /// The cluster name.
     cluster: String,
     /// The digest that identifies it in registries.
@@ -33,7 +33,7 @@ struct Service {
 ///
 /// # Errors
 /// The archive is corrupt, or this version cannot read its cluster file.
-pub fn describe(path: &Path, archive: &Bytes) -> Result<Description, Failure> {
+pub(super) fn describe(path: &Path, archive: &Bytes) -> Result<Description, Failure> {
     let unusable = |reason| Failure::failed(format!("cannot use {}: {reason}", path.display()));
     let image = Image::from_archive(archive).map_err(unusable)?;
     let application = image.application().map_err(unusable)?;
@@ -61,7 +61,7 @@ pub fn describe(path: &Path, archive: &Bytes) -> Result<Description, Failure> {
 
 /// Formats the description as text.
 #[must_use]
-pub fn text(description: &Description, style: Style) -> String {
+pub(super) fn text(description: &Description, style: Style) -> String {
     let mut table = Table::new(&["SERVICE", "SHA-256", ">SIZE"]);
     for Service {
         name,

@@ -11,7 +11,7 @@ use wit_parser::{Function, PackageId, Resolve, WorldItem, WorldKey};
 
 /// Description of a component.
 #[derive(Debug, Serialize)]
-pub struct Description {
+pub(crate) struct Description {
     /// The file's name.
     pub file: String,
     /// SHA-256 of the file.
@@ -37,7 +37,7 @@ pub struct Description {
 
 /// An imported or exported interface, or a top-level function.
 #[derive(Debug, Serialize)]
-pub struct Interface {
+pub(crate) struct Interface {
     /// Its full name.
     pub name: String,
     /// The provider of an import. `None` for an export.
@@ -53,7 +53,7 @@ pub struct Interface {
 /// The provider of an import.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Provider {
+pub(crate) enum Provider {
     /// The host, for every component.
     Host,
     /// The host, for components with a grant.
@@ -70,7 +70,7 @@ pub enum Provider {
 ///
 /// # Errors
 /// Returns a message if the component cannot be decoded.
-pub fn describe(path: &Path, bytes: &[u8]) -> Result<Description, String> {
+pub(crate) fn describe(path: &Path, bytes: &[u8]) -> Result<Description, String> {
     let (resolve, world) = match wit_component::decode(bytes)
         .map_err(|error| format!("{error:#}"))?
     {

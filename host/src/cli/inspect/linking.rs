@@ -14,7 +14,7 @@ const IMPORT_SECTION: u8 = 10;
 ///
 /// # Errors
 /// wasmtime rejects the component.
-pub fn mark(description: &mut Description, bytes: &[u8]) -> wasmtime::Result<()> {
+pub(super) fn mark(description: &mut Description, bytes: &[u8]) -> wasmtime::Result<()> {
     let engine = engine::compiler()?;
     let component = Component::new(&engine, through_imports(bytes).unwrap_or(bytes))?;
     let mut refused = ServiceLinker::new(&engine)?.unlinkable(&component)?;

@@ -10,7 +10,7 @@ use clap::Args;
 use std::path::PathBuf;
 
 mod application;
-pub mod describe;
+pub(crate) mod describe;
 mod linking;
 mod text;
 
@@ -18,7 +18,7 @@ mod text;
 mod tests;
 
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(super) struct Arguments {
     /// A component, or an application created by `pack`
     #[arg(value_name = "FILE")]
     file: PathBuf,
@@ -34,7 +34,7 @@ pub struct Arguments {
 ///
 /// # Errors
 /// The file is unreadable or is not a component.
-pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
+pub(super) fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let path = &arguments.file;
     let bytes = os
         .disk

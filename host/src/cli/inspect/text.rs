@@ -5,7 +5,7 @@ use crate::cli::output::{self, Style, TextStyle};
 
 /// Formats the description in sections. The WIT, without WASI's packages, comes last because it is
 /// the longest.
-pub fn text(description: &Description, style: Style) -> String {
+pub(super) fn text(description: &Description, style: Style) -> String {
     let mut lines = vec![
         style.bold(&description.file),
         format!("  sha256  {}", description.digest),

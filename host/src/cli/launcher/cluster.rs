@@ -59,7 +59,7 @@ struct SupervisedHost {
 ///
 /// # Errors
 /// [`RunError::NoneStarts`], [`RunError::System`].
-pub async fn run(options: &Options, config: Arc<Config>) -> Result<(), RunError> {
+pub(super) async fn run(options: &Options, config: Arc<Config>) -> Result<(), RunError> {
     let mut signals = StopSignals::install()?;
     let path = process::current_program()?;
     let (sender, mut reports) = mpsc::channel(REPORTS_MAX);

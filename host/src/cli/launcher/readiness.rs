@@ -19,7 +19,7 @@ const WITHIN: Duration = Duration::from_secs(5);
 const SILENT: Duration = Duration::from_secs(5);
 
 /// Waits, without a timeout, until the cluster of these hosts is up.
-pub async fn until_up(config: &Config, hosts: &[Host], os: &Os) {
+pub(crate) async fn until_up(config: &Config, hosts: &[Host], os: &Os) {
     let clock = os.clock.as_ref();
     let (began, mut said) = (clock.monotonic(), String::new());
     loop {

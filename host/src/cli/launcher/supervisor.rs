@@ -18,7 +18,7 @@ const LIVED_LONG: Duration = Duration::from_secs(10);
 const BACKOFF_MIN: Duration = Duration::from_millis(100);
 const BACKOFF_MAX: Duration = Duration::from_secs(10);
 /// Time beyond the drain timeout after which a draining host is killed.
-pub const KILL_AFTER: Duration = Duration::from_secs(2);
+pub(crate) const KILL_AFTER: Duration = Duration::from_secs(2);
 /// Timeout for reading an exited host's last lines. A process that it started may keep the pipe
 /// open.
 const LAST_LINES: Duration = Duration::from_secs(1);
@@ -26,7 +26,7 @@ const LAST_LINES: Duration = Duration::from_secs(1);
 const REASON: &str = "error: ";
 
 /// A command to a keeper.
-pub enum SupervisorCommand {
+pub(super) enum SupervisorCommand {
     /// Drain the host and leave it stopped.
     Stop(oneshot::Sender<Result<String, String>>),
     /// Start the host if it is stopped.
@@ -38,7 +38,7 @@ pub enum SupervisorCommand {
 }
 
 /// An event reported by a keeper.
-pub enum SupervisorEvent {
+pub(super) enum SupervisorEvent {
     /// The host's state changed.
     State {
         /// One of the states of [`bookshop_admin::parent::HostStatus`].
@@ -53,7 +53,7 @@ pub enum SupervisorEvent {
 }
 
 /// Settings for supervising a host.
-pub struct SupervisorOptions {
+pub(super) struct SupervisorOptions {
     /// The host's name.
     pub name: String,
     /// The command to run.
@@ -70,7 +70,7 @@ pub struct SupervisorOptions {
 
 /// Starts the host and its keeper task. Dropping the task kills the host.
 #[must_use]
-pub fn keep(keeping: SupervisorOptions) -> (mpsc::Sender<SupervisorCommand>, Task<()>) {
+pub(super) fn keep(keeping: SupervisorOptions) -> (mpsc::Sender<SupervisorCommand>, Task<()>) {
     let (orders, receiver) = mpsc::channel(ORDERS_MAX);
     (orders, task::spawn(keeping.run(receiver)))
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use time::{Date, Month, PrimitiveDateTime, Time};
 
 #[derive(Debug, Args)]
-pub struct Wanted {
+pub(super) struct Wanted {
     /// Show only lines since this time: a duration such as 10min, or a full or partial UTC
     /// timestamp
     #[arg(long, value_name = "WHEN", value_parser = since)]
@@ -34,7 +34,7 @@ enum Since {
 impl Wanted {
     /// Returns whether a start time is set, which also determines the number of lines.
     #[must_use]
-    pub fn has_begin(&self) -> bool {
+    pub(crate) fn has_begin(&self) -> bool {
         self.since.is_some()
     }
 
@@ -42,7 +42,7 @@ impl Wanted {
     ///
     /// # Errors
     /// The search string is too long.
-    pub fn query(&self, services: &[ServiceName], os: &Os) -> Result<String, Failure> {
+    pub(super) fn query(&self, services: &[ServiceName], os: &Os) -> Result<String, Failure> {
         /// The maximum length of a log line.
         const TEXT_BYTES_MAX: usize = 8 << 10;
         let mut query = String::new();

@@ -6,13 +6,13 @@ use bookshop_os::Disk;
 use std::path::{Path, PathBuf};
 
 /// Path of the cluster file within the application. All commands use it by default.
-pub const FILE: &str = "config/cluster.toml";
+pub(super) const FILE: &str = "config/cluster.toml";
 
 /// The file that marks a directory as a cache: <https://bford.info/cachedir/>.
 const CACHE_TAG: &str = "CACHEDIR.TAG";
 
 /// An existing application.
-pub struct Application {
+pub(super) struct Application {
     /// The application's directory.
     pub root: PathBuf,
     /// The parsed cluster file.
@@ -26,7 +26,7 @@ impl Application {
     ///
     /// # Errors
     /// The cluster file is unreadable or invalid.
-    pub fn around(folder: &Path, disk: &dyn Disk) -> Result<Option<Self>, Failure> {
+    pub(super) fn around(folder: &Path, disk: &dyn Disk) -> Result<Option<Self>, Failure> {
         let is_root = |folder: &&Path| disk.modified(&folder.join(FILE)).is_ok();
         // A cache, such as cargo's target directory, is not part of the application around it.
         let is_kept = |folder: &&Path| disk.modified(&folder.join(CACHE_TAG)).is_err();
@@ -45,7 +45,7 @@ impl Application {
     ///
     /// # Errors
     /// The file is unreadable or invalid.
-    pub fn read(file: &Path, disk: &dyn Disk) -> Result<Self, Failure> {
+    pub(super) fn read(file: &Path, disk: &dyn Disk) -> Result<Self, Failure> {
         let text = disk.read(file).map_err(|error| error.to_string());
         let text = text.and_then(|text| String::from_utf8(text).map_err(|error| error.to_string()));
         let text = text
@@ -60,7 +60,7 @@ impl Application {
 
     /// Returns an HTTP path for a new service: `/` if no other service handles HTTP, otherwise
     /// `/NAME`.
-    pub fn free_path(&self, name: &str) -> String {
+    pub(crate) fn free_path(&self, name: &str) -> String {
         let taken: Vec<&str> = self
             .config
             .own_services()
@@ -76,7 +76,7 @@ impl Application {
     ///
     /// # Errors
     /// The resulting file would be invalid.
-    pub fn with(&self, section: &str) -> Result<String, Failure> {
+    pub(super) fn with(&self, section: &str) -> Result<String, Failure> {
         let text = appended(&self.text, section);
         let checked = Config::parse(&self.config.path, &text);
         checked.map_err(|error| {

@@ -4,7 +4,7 @@ use clap::ValueEnum;
 
 /// A language for which `new` has a template.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Language {
+pub(super) enum Language {
     /// Rust, built with cargo
     Rust,
     /// Python, built with componentize-py
@@ -24,11 +24,11 @@ pub enum Language {
 }
 
 /// A template's files: destination path and contents.
-pub type Files = &'static [(&'static str, &'static str)];
+pub(super) type Files = &'static [(&'static str, &'static str)];
 
 /// How a service is built.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Recipe {
+pub(super) struct Recipe {
     /// `build.command`.
     pub command: &'static str,
     /// `build.output`.
@@ -81,7 +81,7 @@ macro_rules! files {
 
 impl Language {
     /// Returns the display name.
-    pub fn title(self) -> &'static str {
+    pub(super) fn title(self) -> &'static str {
         match self {
             Self::Rust => "Rust",
             Self::Python => "Python",
@@ -93,13 +93,13 @@ impl Language {
     }
 
     /// Returns the value for `--lang`.
-    pub fn argument(self) -> String {
+    pub(super) fn argument(self) -> String {
         let value = self.to_possible_value();
         value.map_or_else(String::new, |value| value.get_name().to_owned())
     }
 
     /// Returns the files of an HTTP service.
-    pub fn http(self) -> Files {
+    pub(super) fn http(self) -> Files {
         match self {
             Self::Rust => rust!("http", "src/http.rs"),
             Self::Python => {
@@ -152,7 +152,7 @@ impl Language {
     }
 
     /// Returns the files of a service that exports functions.
-    pub fn functions(self) -> Files {
+    pub(super) fn functions(self) -> Files {
         match self {
             Self::Rust => rust!("export", "src/component.rs"),
             Self::Python => {
@@ -208,7 +208,7 @@ impl Language {
     }
 
     /// Returns the build and test settings.
-    pub fn recipe(self) -> Recipe {
+    pub(crate) fn recipe(self) -> Recipe {
         let recipe = Recipe {
             command: "",
             output: "{{name}}.wasm",

@@ -37,7 +37,7 @@ const WIT_DEPTH_MAX: usize = 3;
 
 /// Arguments of `new`.
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(super) struct Arguments {
     /// Directory to create, which also names the new application or, inside an application, the new
     /// service
     folder: PathBuf,
@@ -63,7 +63,7 @@ pub struct Arguments {
 /// # Errors
 /// A name is invalid, a file already exists, or a file cannot be written. The cluster file is then
 /// unchanged.
-pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
+pub(super) fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let disk = os.disk.as_ref();
     let folder = absolute(&arguments.folder)?;
     if disk.modified(&folder.join(FILE)).is_ok() {

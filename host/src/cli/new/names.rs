@@ -15,7 +15,7 @@ const PYTHON: &str = "false none true";
 
 /// Escapes a name or `namespace:package/interface@version` for WIT source, putting `%` before each
 /// keyword.
-pub fn in_wit(id: &str) -> String {
+pub(crate) fn in_wit(id: &str) -> String {
     let (path, version) = id.split_at(id.find('@').unwrap_or(id.len()));
     let separators = [':', '/'];
     let escape = |part: &str| {
@@ -40,7 +40,7 @@ fn is_identifier(name: &str) -> bool {
 ///
 /// # Errors
 /// Returns a message with the offending name.
-pub fn check(interface: &Interface, language: Language) -> Result<(), String> {
+pub(super) fn check(interface: &Interface, language: Language) -> Result<(), String> {
     let own = [interface.name.as_str()];
     let all: Vec<&str> = interface.package.split(':').chain(own).collect();
     let (reserved, used): (&str, &[&str]) = match language {

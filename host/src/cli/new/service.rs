@@ -18,7 +18,7 @@ const HANDLER: &str = "wasi:http/incoming-handler@0.2.12";
 const BINDINGS: &str = include_str!("../../../templates/rust/bindings.rs");
 
 /// A service to generate.
-pub struct Plan {
+pub(super) struct Plan {
     /// The service name.
     pub name: ServiceName,
     /// The implementation language.
@@ -31,7 +31,7 @@ pub struct Plan {
 
 /// The exports of a service.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum ServiceExports {
+pub(super) enum ServiceExports {
     /// An HTTP handler for requests under this path.
     Http(String),
     /// Functions that other services call.
@@ -40,7 +40,7 @@ pub enum ServiceExports {
 
 /// The name of an interface: `shop:greeter/greeter@0.1.0`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Interface {
+pub(super) struct Interface {
     /// Namespace and name of the package: `shop:greeter`.
     pub package: String,
     /// The interface name.
@@ -61,7 +61,7 @@ impl fmt::Display for Interface {
 }
 
 /// An imported interface and the packages that it was resolved in.
-pub struct ImportedInterface {
+pub(super) struct ImportedInterface {
     /// The packages.
     pub resolve: Resolve,
     /// The interface.
@@ -70,7 +70,7 @@ pub struct ImportedInterface {
 
 impl ImportedInterface {
     /// Returns the name by which a world imports the interface.
-    pub fn name(&self) -> String {
+    pub(super) fn name(&self) -> String {
         let name = self.resolve.id_of(self.interface);
         name.expect("an interface found by name has a name")
     }
@@ -81,7 +81,7 @@ impl Plan {
     ///
     /// # Errors
     /// Returns a message if an imported package cannot be written.
-    pub fn files(self) -> Result<BTreeMap<String, String>, String> {
+    pub(super) fn files(self) -> Result<BTreeMap<String, String>, String> {
         let written = match &self.offers {
             ServiceExports::Http(_) => self.language.http(),
             ServiceExports::Functions(_) => self.language.functions(),
@@ -163,7 +163,7 @@ impl Plan {
 
     /// Returns the service's cluster file section. `folder` is its directory, relative to that
     /// file.
-    pub fn section(&self, folder: &str) -> String {
+    pub(super) fn section(&self, folder: &str) -> String {
         let Recipe {
             command,
             output,
@@ -191,7 +191,7 @@ impl Plan {
     }
 
     /// Returns an example command for a host with this HTTP address.
-    pub fn example(&self, http: SocketAddr) -> String {
+    pub(super) fn example(&self, http: SocketAddr) -> String {
         match &self.offers {
             ServiceExports::Http(path) => {
                 let path = path.trim_end_matches('/');
@@ -204,7 +204,7 @@ impl Plan {
     }
 
     /// Fills this service's names into a template.
-    pub fn fill(&self, text: &str) -> String {
+    pub(super) fn fill(&self, text: &str) -> String {
         let name = self.name.as_str();
         let mut text = text
             .replace("{{name}}", name)
@@ -249,7 +249,7 @@ fn import_in_rust(files: &mut BTreeMap<String, String>) {
 
 /// Finds an interface by its full name, such as `wasi:http/types@0.2.12`, with or without the
 /// version.
-pub fn find(resolve: Resolve, name: &str) -> Option<ImportedInterface> {
+pub(super) fn find(resolve: Resolve, name: &str) -> Option<ImportedInterface> {
     let is_meant = |id: InterfaceId| {
         resolve
             .id_of(id)

@@ -21,7 +21,10 @@ const DOCKER_HUB_KEY: &str = "https://index.docker.io/v1/";
 ///
 /// # Errors
 /// No file has credentials, and a file or a helper failed.
-pub fn find(artifact: &Artifact, disk: &dyn Disk) -> Result<Option<DockerCredential>, String> {
+pub(super) fn find(
+    artifact: &Artifact,
+    disk: &dyn Disk,
+) -> Result<Option<DockerCredential>, String> {
     let mut failure = None;
     for file in files() {
         let found = match disk.read(&file) {

@@ -13,21 +13,21 @@ use std::time::Duration;
 /// A failed operation on a registry.
 #[derive(Debug, thiserror::Error)]
 #[error("{registry}: {fault}")]
-pub struct RegistryError {
+pub(crate) struct RegistryError {
     pub(super) registry: String,
     pub(super) fault: Fault,
 }
 
 impl RegistryError {
     /// Returns whether the registry is down or overloaded, as opposed to having refused.
-    pub fn is_outage(&self) -> bool {
+    pub(crate) fn is_outage(&self) -> bool {
         matches!(self.fault, Fault::Unreachable(_) | Fault::Busy(..))
     }
 }
 
 /// The failure of one attempt.
 #[derive(Debug, thiserror::Error)]
-pub enum Fault {
+pub(super) enum Fault {
     /// There was no response.
     #[error("{0}")]
     Unreachable(String),
@@ -43,12 +43,17 @@ pub enum Fault {
 }
 
 impl Fault {
-    pub fn is_temporary(status: StatusCode) -> bool {
+    pub(crate) fn is_temporary(status: StatusCode) -> bool {
         matches!(status.as_u16(), 408 | 429 | 500 | 502 | 503 | 504)
     }
 
     /// Classifies an error status returned by `who`.
-    pub fn status(who: &str, status: StatusCode, body: &[u8], delay: Option<Duration>) -> Self {
+    pub(super) fn status(
+        who: &str,
+        status: StatusCode,
+        body: &[u8],
+        delay: Option<Duration>,
+    ) -> Self {
         let body = serde_json::from_slice::<Value>(body).unwrap_or_default();
         let mut reason = format!("{who} responded with {status}");
         if let Some(said) = body["errors"][0]["message"].as_str() {
@@ -65,7 +70,7 @@ impl Fault {
     }
 
     /// Converts a connection error.
-    pub fn network(error: &dyn Error) -> Self {
+    pub(super) fn network(error: &dyn Error) -> Self {
         let mut reason = chain(error);
         if reason.contains("UnknownIssuer") {
             reason.push_str(trust::REMEDY);
@@ -75,7 +80,7 @@ impl Fault {
 
     /// Translates an error of `oci-client` about `wanted`. Its own messages contain URLs, which may
     /// be signed, and whole response bodies.
-    pub fn of(error: OciDistributionError, wanted: impl Display) -> Self {
+    pub(super) fn of(error: OciDistributionError, wanted: impl Display) -> Self {
         use OciErrorCode::{BlobUnknown, ManifestUnknown, NameUnknown, NotFound, Toomanyrequests};
         let missing = || Self::Refused(format!("it has no {wanted}"));
         match error {

@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 /// A component cannot be fetched.
 #[derive(Debug, thiserror::Error)]
 #[error("service {service}: cannot fetch {artifact}: {reason}")]
-pub struct FetchError {
+pub(crate) struct FetchError {
     service: ServiceName,
     artifact: Artifact,
     reason: String,
@@ -32,7 +32,7 @@ impl From<FetchError> for Failure {
 ///
 /// # Errors
 /// A registry does not have a component, or the component cannot be written.
-pub async fn components(config: &Config, os: &Os) -> Result<(), FetchError> {
+pub(crate) async fn components(config: &Config, os: &Os) -> Result<(), FetchError> {
     for service in &config.services {
         let Some(PulledComponent { artifact, path }) = &service.pulled else {
             continue;
@@ -79,7 +79,11 @@ pub(super) async fn one_component(artifact: &Artifact, path: &Path, os: &Os) -> 
 ///
 /// # Errors
 /// The reference is invalid, `data` is missing, or the registry is down and there is no copy.
-pub async fn application(given: PathBuf, data: Option<&Path>, os: &Os) -> Result<PathBuf, Failure> {
+pub(crate) async fn application(
+    given: PathBuf,
+    data: Option<&Path>,
+    os: &Os,
+) -> Result<PathBuf, Failure> {
     let Some(text) = given.to_str().filter(|text| text.starts_with("oci://")) else {
         return Ok(given);
     };

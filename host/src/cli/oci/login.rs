@@ -21,7 +21,7 @@ const RESPONSE_BYTES_MAX: usize = 1 << 20;
 const REDIRECTS_MAX: usize = 5;
 
 /// Authentication for a registry.
-pub struct Login {
+pub(super) struct Login {
     pub auth: RegistryAuth,
     /// Advice for the user if the registry refuses the login.
     pub advice: String,
@@ -38,7 +38,7 @@ struct Token {
 ///
 /// # Errors
 /// The registry or its token service is unavailable, or refuses.
-pub async fn log_in(
+pub(super) async fn log_in(
     artifact: &Artifact,
     origin: &str,
     scope: &str,

@@ -20,7 +20,7 @@ use std::path::{Path, PathBuf};
 
 mod credentials;
 mod error;
-pub mod fetch;
+pub(crate) mod fetch;
 mod login;
 mod registry;
 mod wasm;
@@ -29,7 +29,7 @@ mod wasm;
 const APPLICATION_BYTES_MAX: u64 = 1 << 30;
 
 #[derive(Debug, Args)]
-pub struct Push {
+pub(super) struct Push {
     /// A component, a cluster file, or an application created by `pack`
     #[arg(value_name = "FILE")]
     file: PathBuf,
@@ -42,7 +42,7 @@ pub struct Push {
 }
 
 #[derive(Debug, Args)]
-pub struct Pull {
+pub(super) struct Pull {
     /// Source: HOST/NAME:TAG or HOST/NAME@sha256:DIGEST
     #[arg(value_name = "REFERENCE", value_parser = str::parse::<Artifact>)]
     from: Artifact,
@@ -89,7 +89,7 @@ impl Push {
     ///
     /// # Errors
     /// The file is neither a component nor an application, or the registry rejects it.
-    pub async fn run(self, os: &Os) -> Result<(), Failure> {
+    pub(super) async fn run(self, os: &Os) -> Result<(), Failure> {
         require_trust_store()?;
         let image = self.image(os).await?;
         let mut registry = Registry::for_push(&self.to, os);
@@ -129,7 +129,7 @@ impl Pull {
     ///
     /// # Errors
     /// The artifact is missing, corrupt or of an unsupported type, or cannot be written.
-    pub async fn run(self, os: &Os) -> Result<(), Failure> {
+    pub(super) async fn run(self, os: &Os) -> Result<(), Failure> {
         require_trust_store()?;
         let (from, json) = (self.from, self.json);
         if let Some(file) = self.output.as_ref().filter(|_| self.for_service) {

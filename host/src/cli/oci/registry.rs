@@ -25,7 +25,7 @@ use serde_json::Value;
 use std::time::Duration;
 
 /// The names of Docker Hub. The last one serves the API.
-pub const DOCKER_HUB: [&str; 3] = ["docker.io", "index.docker.io", "registry-1.docker.io"];
+pub(crate) const DOCKER_HUB: [&str; 3] = ["docker.io", "index.docker.io", "registry-1.docker.io"];
 /// The manifests and indexes of OCI and of Docker.
 const ACCEPTED: [&str; 4] = [
     MANIFEST,
@@ -47,7 +47,7 @@ const MEMORY_BYTES_MAX: u64 = 256 << 20;
 const MEMORY_CHECK_EVERY: Duration = Duration::from_millis(50);
 
 /// A client for one repository of a registry.
-pub struct Registry<'a> {
+pub(super) struct Registry<'a> {
     artifact: &'a Artifact,
     reference: Reference,
     /// The access that a token must grant.
@@ -75,7 +75,7 @@ const SMALL: Limits = Limits {
 
 impl<'a> Registry<'a> {
     /// Creates a read-only client for the repository of `artifact`, without making a request.
-    pub fn for_pull(artifact: &'a Artifact, os: &'a Os) -> Self {
+    pub(crate) fn for_pull(artifact: &'a Artifact, os: &'a Os) -> Self {
         Self {
             artifact,
             reference: reference(artifact, &artifact.version),
@@ -86,7 +86,7 @@ impl<'a> Registry<'a> {
     }
 
     /// Like [`Self::for_pull`], with write access.
-    pub fn for_push(artifact: &'a Artifact, os: &'a Os) -> Self {
+    pub(crate) fn for_push(artifact: &'a Artifact, os: &'a Os) -> Self {
         Self {
             actions: "pull,push",
             ..Self::for_pull(artifact, os)
@@ -102,7 +102,7 @@ impl<'a> Registry<'a> {
     ///
     /// # Errors
     /// The registry does not have the manifest, or returns one that does not match its digest.
-    pub async fn manifest(&mut self) -> Result<Bytes, RegistryError> {
+    pub(super) async fn manifest(&mut self) -> Result<Bytes, RegistryError> {
         let artifact = self.artifact;
         let manifest = self.manifest_at(&artifact.version).await?;
         let parsed = serde_json::from_slice::<Value>(&manifest).unwrap_or_default();
@@ -133,7 +133,7 @@ impl<'a> Registry<'a> {
     ///
     /// # Errors
     /// The registry does not have the blob, or returns different bytes.
-    pub async fn blob(&mut self, described: &Descriptor) -> Result<Bytes, RegistryError> {
+    pub(crate) async fn blob(&mut self, described: &Descriptor) -> Result<Bytes, RegistryError> {
         let reference = &self.reference.clone();
         let (wanted, size) = (described.digest.as_str(), described.size);
         if !is_digest(wanted) {
@@ -172,7 +172,7 @@ impl<'a> Registry<'a> {
     ///
     /// # Errors
     /// The registry rejects it.
-    pub async fn put_blob(&mut self, content: &Bytes) -> Result<(), RegistryError> {
+    pub(crate) async fn put_blob(&mut self, content: &Bytes) -> Result<(), RegistryError> {
         let (artifact, reference) = (self.artifact, &self.reference.clone());
         let (digest, size) = (&digest(content), content.len() as u64);
         let limits = Limits {
@@ -201,7 +201,7 @@ impl<'a> Registry<'a> {
     ///
     /// # Errors
     /// The registry rejects it.
-    pub async fn put_manifest(&mut self, manifest: &Bytes) -> Result<(), RegistryError> {
+    pub(crate) async fn put_manifest(&mut self, manifest: &Bytes) -> Result<(), RegistryError> {
         let (artifact, reference) = (self.artifact, &self.reference.clone());
         self.run(SMALL, |client, _| async move {
             let media = HeaderValue::from_static(MANIFEST);

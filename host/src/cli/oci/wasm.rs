@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 /// Media type of the component layer.
-pub const WASM: &str = "application/wasm";
+pub(crate) const WASM: &str = "application/wasm";
 /// The layer types under which tools store a component. The first is the standard one; wasm-to-oci,
 /// Spin and older versions of wash use others.
 const LAYERS: [&str; 5] = [
@@ -29,7 +29,7 @@ const CONFIG: &str = "application/vnd.wasm.config.v0+json";
 ///
 /// # Errors
 /// The bytes are not a component.
-pub fn image(path: &Path, bytes: Bytes) -> Result<Image, String> {
+pub(super) fn image(path: &Path, bytes: Bytes) -> Result<Image, String> {
     let description = describe(path, &bytes)?;
     let names = |interfaces: &[Interface]| -> Vec<String> {
         interfaces
@@ -67,7 +67,7 @@ pub fn image(path: &Path, bytes: Bytes) -> Result<Image, String> {
 ///
 /// # Errors
 /// The manifest has no component, or several.
-pub fn layer(manifest: &Manifest) -> Result<Option<&Descriptor>, InvalidPackInput> {
+pub(super) fn layer(manifest: &Manifest) -> Result<Option<&Descriptor>, InvalidPackInput> {
     if manifest.is_application() {
         return Ok(None);
     }

@@ -11,14 +11,14 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 /// Name of the cluster file.
-pub const CLUSTER_FILE: &str = "cluster.toml";
+pub(crate) const CLUSTER_FILE: &str = "cluster.toml";
 /// The directory with all other files. It is not a valid host name, so it cannot collide with a
 /// host's directory.
-pub const PARTS: &str = "cluster.d";
+pub(super) const PARTS: &str = "cluster.d";
 
 /// A self-contained application.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Application {
+pub(crate) struct Application {
     /// The cluster file. Its relative paths start at the directory into which the application is
     /// unpacked.
     pub text: String,
@@ -32,7 +32,10 @@ impl Application {
     ///
     /// # Errors
     /// A path is outside [`PARTS`] or conflicts with another.
-    pub fn new(text: String, files: BTreeMap<String, Bytes>) -> Result<Self, InvalidPackInput> {
+    pub(crate) fn new(
+        text: String,
+        files: BTreeMap<String, Bytes>,
+    ) -> Result<Self, InvalidPackInput> {
         for name in files.keys() {
             let mut parts = name.strip_suffix('/').unwrap_or(name).split('/');
             if parts.next() != Some(PARTS) || name == PARTS {
@@ -58,7 +61,7 @@ impl Application {
     ///
     /// # Errors
     /// The file is invalid. Positions refer to `archive`, which is the user's file.
-    pub fn config(&self, archive: &Path, folder: &Path) -> Result<Config, ConfigError> {
+    pub(crate) fn config(&self, archive: &Path, folder: &Path) -> Result<Config, ConfigError> {
         self.read(archive)?;
         let mut config = self.read(&folder.join(CLUSTER_FILE))?;
         config.keep_in(folder);
@@ -70,7 +73,7 @@ impl Application {
     ///
     /// # Errors
     /// The cluster file is invalid.
-    pub fn home(&self, archive: &Path) -> Result<PathBuf, ConfigError> {
+    pub(crate) fn home(&self, archive: &Path) -> Result<PathBuf, ConfigError> {
         Ok(home(archive, &self.read(archive)?.cluster.name))
     }
 
@@ -83,7 +86,11 @@ impl Application {
     ///
     /// # Errors
     /// Returns the file that cannot be written, and the cause.
-    pub fn unpack(&self, folder: &Path, disk: &dyn Disk) -> Result<(), (PathBuf, io::Error)> {
+    pub(crate) fn unpack(
+        &self,
+        folder: &Path,
+        disk: &dyn Disk,
+    ) -> Result<(), (PathBuf, io::Error)> {
         self.write(folder, Durability::Synced, disk)
     }
 

@@ -19,16 +19,16 @@ const LONG_NAME: u8 = b'L';
 mod field {
     use std::ops::Range;
 
-    pub const NAME: Range<usize> = 0..100;
-    pub const MODE: Range<usize> = 100..108;
-    pub const USER: Range<usize> = 108..116;
-    pub const GROUP: Range<usize> = 116..124;
-    pub const SIZE: Range<usize> = 124..136;
-    pub const TIME: Range<usize> = 136..148;
-    pub const SUM: Range<usize> = 148..156;
-    pub const KIND: usize = 156;
-    pub const MAGIC: Range<usize> = 257..265;
-    pub const PREFIX: Range<usize> = 345..500;
+    pub(super) const NAME: Range<usize> = 0..100;
+    pub(crate) const MODE: Range<usize> = 100..108;
+    pub(super) const USER: Range<usize> = 108..116;
+    pub(super) const GROUP: Range<usize> = 116..124;
+    pub(crate) const SIZE: Range<usize> = 124..136;
+    pub(super) const TIME: Range<usize> = 136..148;
+    pub(crate) const SUM: Range<usize> = 148..156;
+    pub(super) const KIND: usize = 156;
+    pub(super) const MAGIC: Range<usize> = 257..265;
+    pub(super) const PREFIX: Range<usize> = 345..500;
 }
 
 /// Format magic and version.
@@ -38,7 +38,7 @@ const MAGIC_BEGINS: &[u8] = b"ustar";
 
 /// Returns whether the bytes start with a tar header.
 #[must_use]
-pub fn is_archive(bytes: &[u8]) -> bool {
+pub(crate) fn is_archive(bytes: &[u8]) -> bool {
     bytes
         .get(field::MAGIC)
         .is_some_and(|magic| magic.starts_with(MAGIC_BEGINS))
@@ -46,7 +46,7 @@ pub fn is_archive(bytes: &[u8]) -> bool {
 
 /// Builds an archive. A name that ends with `/` is a directory.
 #[must_use]
-pub fn write<'a>(files: impl IntoIterator<Item = (&'a str, &'a [u8])>) -> Vec<u8> {
+pub(super) fn write<'a>(files: impl IntoIterator<Item = (&'a str, &'a [u8])>) -> Vec<u8> {
     let mut archive = Vec::new();
     let mut add = |name: &[u8], kind: u8, content: &[u8]| {
         archive.extend_from_slice(&header(name, kind, content.len()));
@@ -103,7 +103,7 @@ fn sum(header: &[u8]) -> u64 {
 /// # Errors
 /// The archive is truncated or corrupt, or contains something not allowed in a packed application:
 /// links, devices, escaping paths or duplicate names.
-pub fn read(archive: &Bytes) -> Result<BTreeMap<String, Bytes>, InvalidPackInput> {
+pub(super) fn read(archive: &Bytes) -> Result<BTreeMap<String, Bytes>, InvalidPackInput> {
     let mut files = read_with_folders(archive, ENTRIES_MAX)?;
     files.retain(|name, _| !name.ends_with('/'));
     Ok(files)
@@ -113,7 +113,7 @@ pub fn read(archive: &Bytes) -> Result<BTreeMap<String, Bytes>, InvalidPackInput
 ///
 /// # Errors
 /// See [`read`].
-pub fn read_with_folders(
+pub(crate) fn read_with_folders(
     archive: &Bytes,
     entries_max: usize,
 ) -> Result<BTreeMap<String, Bytes>, InvalidPackInput> {

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 /// Media type of the bundle layer. The layer has no title, so versions that do not support it
 /// refuse the image.
-pub const BUNDLE: &str = "application/vnd.bookshop.files.v1.tar";
+pub(crate) const BUNDLE: &str = "application/vnd.bookshop.files.v1.tar";
 
 /// Up to this many files get one layer each, which registries can deduplicate and all released
 /// versions can read.
@@ -17,7 +17,7 @@ type Files = BTreeMap<String, Bytes>;
 
 /// Splits an application's files into those with their own layer and, if needed, a bundle of the
 /// rest.
-pub fn split(files: &Files) -> (Files, Option<Bytes>) {
+pub(super) fn split(files: &Files) -> (Files, Option<Bytes>) {
     let is_in_folder = |name: &str| name.matches('/').count() > 1;
     let all = files.clone().into_iter();
     let (bundled, single): (Files, Files) = all.partition(|(name, _)| is_in_folder(name));
@@ -34,7 +34,7 @@ pub fn split(files: &Files) -> (Files, Option<Bytes>) {
 ///
 /// # Errors
 /// The bundle is corrupt.
-pub fn read(bundle: &Bytes) -> Result<Files, InvalidPackInput> {
+pub(super) fn read(bundle: &Bytes) -> Result<Files, InvalidPackInput> {
     // The bundle's size bounds the number of entries.
     archive::read_with_folders(bundle, usize::MAX)
 }

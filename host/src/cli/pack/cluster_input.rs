@@ -19,7 +19,7 @@ use std::path::{Path, PathBuf};
 pub(super) const BYTES_MAX: u64 = 1 << 30;
 
 /// The contents of a cluster file argument.
-pub enum ClusterInput {
+pub(crate) enum ClusterInput {
     /// The text of a cluster file.
     File(String),
     /// A packed application.
@@ -30,7 +30,7 @@ pub enum ClusterInput {
 ///
 /// # Errors
 /// The file is unreadable, corrupt or of an unsupported type.
-pub fn read(path: &Path, os: &Os) -> Result<ClusterInput, ConfigError> {
+pub(crate) fn read(path: &Path, os: &Os) -> Result<ClusterInput, ConfigError> {
     if let Ok(Entry::File { bytes }) = os.disk.entry(path)
         && bytes > BYTES_MAX
     {
@@ -56,7 +56,7 @@ pub fn read(path: &Path, os: &Os) -> Result<ClusterInput, ConfigError> {
 }
 
 /// A cluster file with readable components, whether plain or packed.
-pub struct OpenedClusterFile {
+pub(crate) struct OpenedClusterFile {
     /// The path that the user gave.
     pub path: PathBuf,
     /// The parsed cluster file.
@@ -72,7 +72,7 @@ impl OpenedClusterFile {
     ///
     /// # Errors
     /// See [`read`]. Also fails if the cluster file is invalid or there is no space to unpack.
-    pub fn read(path: &Path, os: &Os) -> Result<Self, ConfigError> {
+    pub(crate) fn read(path: &Path, os: &Os) -> Result<Self, ConfigError> {
         let application = match read(path, os)? {
             ClusterInput::Packed(application) => application,
             ClusterInput::File(text) => {
@@ -105,7 +105,7 @@ impl OpenedClusterFile {
 
     /// Returns whether the file was packed, in which case it does not specify a data directory.
     #[must_use]
-    pub fn is_packed(&self) -> bool {
+    pub(crate) fn is_packed(&self) -> bool {
         self.unpacked.is_some()
     }
 }
@@ -115,7 +115,11 @@ impl OpenedClusterFile {
 ///
 /// # Errors
 /// See [`OpenedClusterFile::read`].
-pub fn install(path: &Path, data: Option<&Path>, os: &Os) -> Result<Option<PathBuf>, ConfigError> {
+pub(crate) fn install(
+    path: &Path,
+    data: Option<&Path>,
+    os: &Os,
+) -> Result<Option<PathBuf>, ConfigError> {
     let ClusterInput::Packed(application) = read(path, os)? else {
         return Ok(None);
     };

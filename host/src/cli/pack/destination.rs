@@ -10,12 +10,12 @@ use std::io::Write;
 use std::path::Path;
 
 /// The target of a command that produces one binary file.
-pub struct Destination<'a>(&'a Path);
+pub(crate) struct Destination<'a>(&'a Path);
 
 impl<'a> Destination<'a> {
     /// Creates a destination. `-` is standard output.
     #[must_use]
-    pub fn new(path: &'a Path) -> Self {
+    pub(crate) fn new(path: &'a Path) -> Self {
         Self(path)
     }
 
@@ -23,7 +23,7 @@ impl<'a> Destination<'a> {
     ///
     /// # Errors
     /// The destination is a terminal, or cannot be written.
-    pub fn write(&self, content: &[u8], os: &Os) -> Result<(), Failure> {
+    pub(crate) fn write(&self, content: &[u8], os: &Os) -> Result<(), Failure> {
         let path = self.0;
         let is_standard = stream::is_standard_output(path);
         if is_standard && stream::is_output_read() {
@@ -48,7 +48,7 @@ impl<'a> Destination<'a> {
     ///
     /// # Errors
     /// Standard output is closed.
-    pub fn report(&self, line: &str, json: Option<&impl Serialize>) -> Result<(), Failure> {
+    pub(crate) fn report(&self, line: &str, json: Option<&impl Serialize>) -> Result<(), Failure> {
         match (stream::is_standard_output(self.0), json) {
             (false, Some(json)) => output::json(json)?,
             (false, None) => output::line(line)?,

@@ -23,7 +23,7 @@ type Files = BTreeMap<String, Bytes>;
 ///
 /// # Errors
 /// A referenced file is missing, too large, or not a component.
-pub fn application(config: &Config, text: &str, os: &Os) -> Result<Application, Failure> {
+pub(super) fn application(config: &Config, text: &str, os: &Os) -> Result<Application, Failure> {
     let target = build::target(config);
     // Reports missing components with a suggested fix.
     digests(config, &target, os).map_err(|error| Failure::operation(&error))?;
@@ -51,7 +51,11 @@ pub fn application(config: &Config, text: &str, os: &Os) -> Result<Application, 
 ///
 /// # Errors
 /// The archive contains such a file, or cannot be opened.
-pub fn check_publishable(archive: &Path, packed: &Application, os: &Os) -> Result<(), Failure> {
+pub(crate) fn check_publishable(
+    archive: &Path,
+    packed: &Application,
+    os: &Os,
+) -> Result<(), Failure> {
     let refusal = |reason: &str| {
         Failure::failed(format!(
             "cannot push {}: {reason}\nPack it again, and rotate the keys and secrets in it if this file has been shared",
@@ -76,7 +80,7 @@ pub fn check_publishable(archive: &Path, packed: &Application, os: &Os) -> Resul
 
 /// Returns the path of a service's component or other file within the application.
 #[must_use]
-pub fn part(service: &ServiceName, ending: &str) -> String {
+pub(crate) fn part(service: &ServiceName, ending: &str) -> String {
     format!("{PARTS}/{service}.{ending}")
 }
 

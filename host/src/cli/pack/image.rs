@@ -18,7 +18,7 @@ const CLUSTER: &str = "application/vnd.bookshop.cluster.v1+toml";
 const WASM: &str = "application/wasm";
 const OTHER: &str = "application/octet-stream";
 /// Media type of a manifest.
-pub const MANIFEST: &str = "application/vnd.oci.image.manifest.v1+json";
+pub(crate) const MANIFEST: &str = "application/vnd.oci.image.manifest.v1+json";
 const INDEX: &str = "application/vnd.oci.image.index.v1+json";
 /// Media type and content of the empty config.
 const EMPTY: (&str, &[u8]) = ("application/vnd.oci.empty.v1+json", b"{}");
@@ -35,12 +35,12 @@ const BLOBS: &str = "blobs/sha256/";
 const SHA256: &str = "sha256:";
 
 /// Size limit for a manifest, which has one entry per file.
-pub const MANIFEST_BYTES_MAX: usize = 4 << 20;
+pub(crate) const MANIFEST_BYTES_MAX: usize = 4 << 20;
 
 /// An OCI content descriptor.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Descriptor {
+pub(crate) struct Descriptor {
     pub media_type: String,
     pub digest: String,
     pub size: u64,
@@ -51,7 +51,7 @@ pub struct Descriptor {
 /// An OCI image manifest.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Manifest {
+pub(crate) struct Manifest {
     schema_version: u32,
     media_type: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -69,7 +69,7 @@ struct Index {
 }
 
 /// A manifest and the blobs that it references.
-pub struct Image {
+pub(crate) struct Image {
     pub manifest: Bytes,
     /// Blobs by digest, including the algorithm prefix.
     pub blobs: BTreeMap<String, Bytes>,
@@ -78,7 +78,7 @@ pub struct Image {
 impl Manifest {
     /// Creates a manifest. Without `artifact`, the config's media type identifies the artifact
     /// type.
-    pub fn new(artifact: Option<&str>, config: Descriptor, layers: Vec<Descriptor>) -> Self {
+    pub(crate) fn new(artifact: Option<&str>, config: Descriptor, layers: Vec<Descriptor>) -> Self {
         Self {
             schema_version: 2,
             media_type: Some(MANIFEST.into()),
@@ -92,19 +92,19 @@ impl Manifest {
     ///
     /// # Errors
     /// The text is not a valid manifest.
-    pub fn parse(text: &[u8]) -> Result<Self, InvalidPackInput> {
+    pub(crate) fn parse(text: &[u8]) -> Result<Self, InvalidPackInput> {
         parsed("the manifest", text)
     }
 
     /// Serializes the manifest. Its digest is computed over these bytes.
     #[must_use]
-    pub fn to_json(&self) -> Bytes {
+    pub(crate) fn to_json(&self) -> Bytes {
         json(self)
     }
 
     /// Returns whether the manifest describes an application.
     #[must_use]
-    pub fn is_application(&self) -> bool {
+    pub(crate) fn is_application(&self) -> bool {
         self.layers.iter().any(|layer| layer.media_type == CLUSTER)
     }
 }
@@ -112,7 +112,7 @@ impl Manifest {
 impl Descriptor {
     /// Creates the descriptor for `content`.
     #[must_use]
-    pub fn new(media_type: &str, content: &[u8]) -> Self {
+    pub(crate) fn new(media_type: &str, content: &[u8]) -> Self {
         Self {
             media_type: media_type.to_owned(),
             digest: digest(content),
@@ -140,14 +140,14 @@ impl Descriptor {
 
 /// Returns the digest of `content` in registry format.
 #[must_use]
-pub fn digest(content: &[u8]) -> String {
+pub(crate) fn digest(content: &[u8]) -> String {
     format!("{SHA256}{}", component::digest(content))
 }
 
 impl Image {
     /// Builds the image of an application.
     #[must_use]
-    pub fn of(application: &Application) -> Self {
+    pub(crate) fn of(application: &Application) -> Self {
         let mut blobs = BTreeMap::new();
         let mut add = |media_type: &str, content: Bytes| {
             let descriptor = Descriptor::new(media_type, &content);
@@ -174,7 +174,7 @@ impl Image {
 
     /// Returns the digest that identifies the image in registries.
     #[must_use]
-    pub fn digest(&self) -> String {
+    pub(crate) fn digest(&self) -> String {
         digest(&self.manifest)
     }
 
@@ -183,7 +183,7 @@ impl Image {
     /// # Errors
     /// The image is not an application, is incomplete, or has files outside the application's
     /// layout.
-    pub fn application(&self) -> Result<Application, InvalidPackInput> {
+    pub(crate) fn application(&self) -> Result<Application, InvalidPackInput> {
         let manifest = Manifest::parse(&self.manifest)?;
         let mut text = None;
         let mut files = BTreeMap::new();
@@ -216,7 +216,7 @@ impl Image {
 
     /// Returns an upper bound for the size of [`Self::to_archive`].
     #[must_use]
-    pub fn archive_bytes_max(&self) -> u64 {
+    pub(crate) fn archive_bytes_max(&self) -> u64 {
         /// The header and padding of an entry; also enough for the index.
         const AROUND: usize = 1024;
         let blobs = self.blobs.values().chain([&self.manifest]);
@@ -225,7 +225,7 @@ impl Image {
 
     /// Serializes the image as one tar file.
     #[must_use]
-    pub fn to_archive(&self) -> Vec<u8> {
+    pub(crate) fn to_archive(&self) -> Vec<u8> {
         let descriptor = Descriptor::new(MANIFEST, &self.manifest).annotated(TAG, "latest");
         let index = json(&Index {
             schema_version: 2,
@@ -251,7 +251,7 @@ impl Image {
     ///
     /// # Errors
     /// The archive is corrupt, is not an image layout, or has several images.
-    pub fn from_archive(archive: &Bytes) -> Result<Self, InvalidPackInput> {
+    pub(crate) fn from_archive(archive: &Bytes) -> Result<Self, InvalidPackInput> {
         let mut blobs = BTreeMap::new();
         let mut index = None;
         for (name, content) in archive::read(archive)? {

@@ -17,22 +17,22 @@ use std::path::{Path, PathBuf};
 mod application;
 mod archive;
 mod bundle;
-pub mod cluster_input;
+pub(crate) mod cluster_input;
 mod destination;
 mod gather;
-pub mod image;
-pub mod text;
+pub(crate) mod image;
+pub(crate) mod text;
 
-pub use application::{Application, CLUSTER_FILE};
-pub use archive::is_archive;
-pub use destination::Destination;
-pub use gather::{check_publishable, part};
-pub use image::Image;
+pub(super) use application::{Application, CLUSTER_FILE};
+pub(super) use archive::is_archive;
+pub(super) use destination::Destination;
+pub(super) use gather::{check_publishable, part};
+pub(super) use image::Image;
 use text::placed;
-pub use text::{PackedPaths, addressed, packed};
+pub(super) use text::{PackedPaths, addressed, packed};
 
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(super) struct Arguments {
     /// The cluster file
     #[arg(default_value = "config/cluster.toml")]
     config: PathBuf,
@@ -52,11 +52,11 @@ pub struct Arguments {
 /// The reason why an input is unusable. Displayed after a prefix that names the input.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub struct InvalidPackInput(String);
+pub(super) struct InvalidPackInput(String);
 
 impl InvalidPackInput {
     /// Creates the error from a reason.
-    pub fn new(reason: impl Into<String>) -> Self {
+    pub(super) fn new(reason: impl Into<String>) -> Self {
         Self(reason.into())
     }
 }
@@ -76,7 +76,7 @@ struct PackOutput {
 /// # Errors
 /// The cluster file is invalid, a component cannot be built or read, or the output cannot be
 /// written.
-pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
+pub(super) async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let (config, image) = image_of(&arguments.config, &arguments.machines, os).await?;
     let archive = image.to_archive();
     let file = arguments.output.clone();
@@ -102,7 +102,7 @@ pub async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
 ///
 /// # Errors
 /// See [`run`].
-pub async fn image_of(
+pub(crate) async fn image_of(
     path: &Path,
     machines: &[String],
     os: &Os,

@@ -7,7 +7,7 @@ use toml_edit::{Array, DocumentMut, Item, Table, TableLike, TomlError, Value};
 
 /// Paths of a service's files within the application.
 #[derive(Debug, Default)]
-pub struct PackedPaths {
+pub(crate) struct PackedPaths {
     /// The component.
     pub wasm: String,
     /// The directory that the service reads.
@@ -21,7 +21,10 @@ pub struct PackedPaths {
 ///
 /// # Errors
 /// The text is not valid TOML.
-pub fn packed(text: &str, parts: &BTreeMap<String, PackedPaths>) -> Result<String, TomlError> {
+pub(crate) fn packed(
+    text: &str,
+    parts: &BTreeMap<String, PackedPaths>,
+) -> Result<String, TomlError> {
     let mut document: DocumentMut = text.parse()?;
     if let Some(cluster) = table(document.get_mut("cluster")) {
         put(cluster, "data", ".");
@@ -53,7 +56,7 @@ pub fn packed(text: &str, parts: &BTreeMap<String, PackedPaths>) -> Result<Strin
 ///
 /// # Errors
 /// The text is not valid TOML.
-pub fn addressed(
+pub(crate) fn addressed(
     text: &str,
     keys: &[&str],
     address: impl Fn(u16, &str) -> Option<SocketAddr>,
@@ -78,7 +81,7 @@ pub fn addressed(
 ///
 /// # Errors
 /// The text is not valid TOML.
-pub fn placed(text: &str, machines: &[String]) -> Result<String, TomlError> {
+pub(crate) fn placed(text: &str, machines: &[String]) -> Result<String, TomlError> {
     let mut document: DocumentMut = text.parse()?;
     add_hosts(&mut document, machines.len());
     let mut names: BTreeMap<String, &str> = BTreeMap::new();
@@ -159,7 +162,7 @@ fn add_hosts(document: &mut DocumentMut, count: usize) {
 }
 
 /// Returns the item as a table, if it is one.
-pub fn table(item: Option<&mut Item>) -> Option<&mut dyn TableLike> {
+pub(crate) fn table(item: Option<&mut Item>) -> Option<&mut dyn TableLike> {
     item.and_then(Item::as_table_like_mut)
 }
 

@@ -13,7 +13,7 @@ const FILE: &str = "received.backup";
 const PART_BYTES: usize = 1 << 20;
 
 /// The spool file, deleted on drop.
-pub struct SpoolFile {
+pub(super) struct SpoolFile {
     path: PathBuf,
     os: Os,
 }
@@ -24,7 +24,7 @@ impl SpoolFile {
     ///
     /// # Errors
     /// The stream cannot be read, or the disk is full.
-    pub fn of(backup: &Path, data: &Path, os: &Os) -> Result<Option<Self>, Failure> {
+    pub(super) fn of(backup: &Path, data: &Path, os: &Os) -> Result<Option<Self>, Failure> {
         if !stream::is_stream(backup) {
             return Ok(None);
         }
@@ -50,7 +50,7 @@ impl SpoolFile {
     }
 
     /// Returns the file's path.
-    pub fn path(&self) -> &Path {
+    pub(super) fn path(&self) -> &Path {
         &self.path
     }
 

@@ -13,7 +13,7 @@ const NAMES: [&str; 3] = ["name", "service", "host"];
 ///
 /// # Errors
 /// The path does not exist or its value is null. The message lists the alternatives.
-pub fn lines(status: &Value, path: &str) -> Result<String, String> {
+pub(super) fn lines(status: &Value, path: &str) -> Result<String, String> {
     let mut found = vec![status];
     let mut way = "the status".to_owned();
     for part in path.split('.') {

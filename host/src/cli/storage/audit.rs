@@ -15,7 +15,7 @@ use serde::Serialize;
 use std::path::{Path, PathBuf};
 
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(crate) struct Arguments {
     #[command(flatten)]
     place: Place,
     /// Check only this host; defaults to all hosts in the file
@@ -81,7 +81,7 @@ struct ServiceAudit {
 ///
 /// # Errors
 /// A host is running, or its data is unreadable or corrupt.
-pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
+pub(super) fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let config = arguments.place.config(os)?;
     let names: Vec<&HostName> = match &arguments.host {
         Some(name) => vec![host(&config, name)?],

@@ -20,7 +20,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 /// A host's locked data directory. The host cannot start while this value exists.
-pub struct DataDirectory {
+pub(crate) struct DataDirectory {
     path: PathBuf,
     os: Os,
     _lock: DirectoryLock,
@@ -28,7 +28,7 @@ pub struct DataDirectory {
 
 /// A corruption or inconsistency.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Problem {
+pub(crate) struct Problem {
     /// The affected file or directory.
     pub file: PathBuf,
     /// Byte offset in the file, if known.
@@ -38,7 +38,7 @@ pub struct Problem {
 }
 
 /// The contents of a data directory.
-pub struct DirectoryContents {
+pub(crate) struct DirectoryContents {
     /// The log report. `None` if the log is unreadable.
     pub log: Option<wal::Report>,
     /// Size of the state store's file in bytes. `None` if it is unreadable.
@@ -50,7 +50,7 @@ pub struct DirectoryContents {
 }
 
 /// A service's recovered data.
-pub struct Service {
+pub(crate) struct Service {
     /// The service name.
     pub name: String,
     /// The last entry that is in the state store.
@@ -66,7 +66,7 @@ type Entries = BTreeMap<u32, Vec<(u64, Bytes)>>;
 
 impl Problem {
     /// Formats the problem as a host does when it refuses to start.
-    pub fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         let file = self.file.display();
         match self.offset {
             Some(offset) => format!("{file} at byte {offset}: {}", self.what),
@@ -77,7 +77,7 @@ impl Problem {
 
 impl DataDirectory {
     /// Locks the data directory of `host` at `path`. Returns `None` if it contains no data.
-    pub fn lock(path: &Path, host: &HostName, os: &Os) -> Result<Option<Self>, Failure> {
+    pub(crate) fn lock(path: &Path, host: &HostName, os: &Os) -> Result<Option<Self>, Failure> {
         let keeps = |folder: &str| os.disk.list(&path.join(folder)).is_ok();
         if !keeps(LOG_FOLDER) && !keeps(STATE_FOLDER) {
             return Ok(None);
@@ -97,7 +97,7 @@ impl DataDirectory {
     }
 
     /// Returns the directory's path.
-    pub fn path(&self) -> &Path {
+    pub(crate) fn path(&self) -> &Path {
         &self.path
     }
 
@@ -105,7 +105,7 @@ impl DataDirectory {
     ///
     /// # Errors
     /// A disk operation failed, or a newer version wrote the data.
-    pub fn read(&self, also_old: bool) -> Result<DirectoryContents, Failure> {
+    pub(crate) fn read(&self, also_old: bool) -> Result<DirectoryContents, Failure> {
         let state_folder = self.path.join(STATE_FOLDER);
         let mut found = DirectoryContents {
             log: None,

@@ -6,7 +6,7 @@ use time::OffsetDateTime;
 /// Bytes shown as text if possible, otherwise in hexadecimal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum DisplayBytes {
+pub(super) enum DisplayBytes {
     /// Text without control characters.
     Text(String),
     /// Anything else.
@@ -25,7 +25,7 @@ impl From<&[u8]> for DisplayBytes {
 impl DisplayBytes {
     /// Formats the value on one line: text in quotes, or hexadecimal after `0x`. Truncates it to
     /// `max` characters.
-    pub fn line(&self, max: usize) -> String {
+    pub(super) fn line(&self, max: usize) -> String {
         let cut = |text: &str| {
             let mut chars = text.chars();
             let kept: String = chars.by_ref().take(max).collect();
@@ -49,7 +49,7 @@ impl DisplayBytes {
 
 /// Formats a UTC timestamp such as `2026-01-31T01:02:03.004Z`, or the raw number if it is out of
 /// range.
-pub fn moment(ms: u64) -> String {
+pub(super) fn moment(ms: u64) -> String {
     let known = i64::try_from(ms / 1000)
         .ok()
         .and_then(|seconds| OffsetDateTime::from_unix_timestamp(seconds).ok());

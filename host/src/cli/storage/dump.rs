@@ -25,7 +25,7 @@ use std::error::Error;
 mod text;
 
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(crate) struct Arguments {
     #[command(flatten)]
     place: Place,
     /// The host
@@ -149,7 +149,7 @@ struct WriteDump {
 ///
 /// # Errors
 /// The host is running, has no data for that service, or its data is unreadable or corrupt.
-pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
+pub(super) fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let config = arguments.place.config(os)?;
     let name = host(&config, &arguments.host)?;
     let Some(folder) = data_directory(&config, name, os)? else {

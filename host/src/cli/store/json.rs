@@ -11,7 +11,7 @@ const MARK: char = '\u{feff}';
 ///
 /// # Errors
 /// The file has another encoding.
-pub fn decode(bytes: Vec<u8>) -> Result<String, String> {
+pub(super) fn decode(bytes: Vec<u8>) -> Result<String, String> {
     let unit: fn([u8; 2]) -> u16 = match bytes.as_slice() {
         [0xff, 0xfe, ..] => u16::from_le_bytes,
         [0xfe, 0xff, ..] => u16::from_be_bytes,
@@ -36,7 +36,7 @@ pub fn decode(bytes: Vec<u8>) -> Result<String, String> {
 ///
 /// # Errors
 /// The text is not valid JSON.
-pub fn documents(text: &str) -> Result<Vec<&str>, String> {
+pub(crate) fn documents(text: &str) -> Result<Vec<&str>, String> {
     let mut documents = Vec::new();
     let mut rest = text;
     loop {
@@ -57,13 +57,13 @@ pub fn documents(text: &str) -> Result<Vec<&str>, String> {
 }
 
 /// Returns the line number at which `part`, a slice of `text`, starts.
-pub fn line(text: &str, part: &str) -> usize {
+pub(super) fn line(text: &str, part: &str) -> usize {
     let offset = part.as_ptr().addr() - text.as_ptr().addr();
     text[..offset].split('\n').count()
 }
 
 /// Iterates over the items of a valid array, or the alternating keys and values of a valid object.
-pub fn children(container: &str) -> impl Iterator<Item = &str> {
+pub(super) fn children(container: &str) -> impl Iterator<Item = &str> {
     let mut rest = container.get(1..).unwrap_or_default();
     std::iter::from_fn(move || {
         rest = rest.trim_start_matches(|c: char| c.is_ascii_whitespace() || c == ',' || c == ':');
@@ -74,7 +74,7 @@ pub fn children(container: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Removes insignificant whitespace from a valid JSON value.
-pub fn compact(value: &str) -> String {
+pub(super) fn compact(value: &str) -> String {
     let (mut is_in_string, mut is_escaped) = (false, false);
     let is_kept = |c: &char| {
         is_in_string ^= *c == '"' && !is_escaped;

@@ -26,7 +26,7 @@ const WITHIN: Duration = Duration::from_secs(15);
 const VALUE_BYTES_MAX: u64 = 2 << 20;
 
 #[derive(Debug, Subcommand)]
-pub enum Command {
+pub(super) enum Command {
     /// List the keys of a store
     #[command(
         after_help = "Prints one key per line, in byte order. With --json, each line is an object with `key` and, with --values, `text` or `base64` for binary values. `store load` accepts this output.\n\nExamples:\n  bookshop-host store list sessions\n  bookshop-host store list sessions user/ --values --json > users.json"
@@ -63,7 +63,7 @@ struct Store {
 }
 
 #[derive(Debug, Args)]
-pub struct ListArguments {
+pub(super) struct ListArguments {
     #[command(flatten)]
     store: Store,
     /// List only keys with this prefix
@@ -78,7 +78,7 @@ pub struct ListArguments {
 }
 
 #[derive(Debug, Args)]
-pub struct Get {
+pub(super) struct Get {
     #[command(flatten)]
     store: Store,
     /// The key
@@ -90,7 +90,7 @@ pub struct Get {
 }
 
 #[derive(Debug, Args)]
-pub struct Set {
+pub(super) struct Set {
     #[command(flatten)]
     store: Store,
     /// The key
@@ -113,7 +113,7 @@ pub struct Set {
 }
 
 #[derive(Debug, Args)]
-pub struct Delete {
+pub(super) struct Delete {
     #[command(flatten)]
     store: Store,
     /// The keys
@@ -125,7 +125,7 @@ pub struct Delete {
 }
 
 #[derive(Debug, Args)]
-pub struct Load {
+pub(super) struct Load {
     #[command(flatten)]
     store: Store,
     /// The file; - for standard input
@@ -140,7 +140,7 @@ pub struct Load {
 ///
 /// # Errors
 /// The host does not respond, the store is unknown, or the operation is refused.
-pub async fn run(command: Command, os: &Os) -> Result<(), Failure> {
+pub(super) async fn run(command: Command, os: &Os) -> Result<(), Failure> {
     match command {
         Command::List(arguments) => arguments.run(os).await,
         Command::Get(get) => get.run(os).await,

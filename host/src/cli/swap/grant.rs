@@ -7,7 +7,7 @@ use crate::cli::failure::Failure;
 ///
 /// # Errors
 /// The section does not exist.
-pub fn add(config: &str, service: &str, line: &str) -> Result<String, Failure> {
+pub(super) fn add(config: &str, service: &str, line: &str) -> Result<String, Failure> {
     let header = format!("[service.{service}]");
     let is_header = |line: &str| line.split('#').next().is_some_and(|it| it.trim() == header);
     let mut lines: Vec<&str> = config.lines().collect();

@@ -28,7 +28,7 @@ struct SwapOutput<'a> {
 /// # Errors
 /// The host does not respond or refuses, or a host cannot run the component or detects a
 /// regression.
-pub async fn replace(
+pub(super) async fn replace(
     base: &Value,
     value: Value,
     component: Component,

@@ -32,7 +32,7 @@ struct Service {
 ///
 /// # Errors
 /// The canary was withdrawn, or the hosts did not progress in time.
-pub async fn wait(
+pub(super) async fn wait(
     config: &Config,
     service: &str,
     canary: &Canary,

@@ -13,7 +13,7 @@ use serde::Serialize;
 
 /// A component that a service used in one or more revisions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Version {
+pub(super) struct Version {
     /// The component's digest.
     pub digest: String,
     /// The component's size.
@@ -38,7 +38,7 @@ pub struct Version {
 ///
 /// # Errors
 /// The host does not respond.
-pub async fn versions(
+pub(super) async fn versions(
     state: &ControlStatus,
     service: &str,
     admin: &Admin,
@@ -125,7 +125,7 @@ fn failures(standings: &[HostProgress], revision: u64) -> Vec<String> {
 }
 
 /// Formats the versions as a table.
-pub fn table(versions: &[Version], now_ms: u64, style: Style) -> String {
+pub(super) fn table(versions: &[Version], now_ms: u64, style: Style) -> String {
     let mut table = Table::new(&[">REVISION", "SHA-256", ">SIZE", "BY", "WHEN", "STATE"]);
     for version in versions {
         let state = match (version.failures.as_slice(), version) {

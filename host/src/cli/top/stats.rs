@@ -8,13 +8,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// One sample of the whole cluster.
-pub struct ClusterSample {
+pub(super) struct ClusterSample {
     pub status: Status,
     pub queues: Vec<Queue>,
 }
 
 #[derive(Debug, Deserialize)]
-pub struct Status {
+pub(super) struct Status {
     pub cluster: String,
     #[serde(default)]
     pub problems: Vec<Problem>,
@@ -25,13 +25,13 @@ pub struct Status {
 }
 
 #[derive(Debug, Deserialize)]
-pub struct Host {
+pub(super) struct Host {
     pub name: String,
     pub state: String,
 }
 
 #[derive(Debug, Deserialize)]
-pub struct Service {
+pub(super) struct Service {
     pub name: String,
     pub state: Option<String>,
     pub calls: u64,
@@ -44,21 +44,21 @@ pub struct Service {
 
 /// Latencies over the last minute.
 #[derive(Debug, Default, Deserialize)]
-pub struct LatencySample {
+pub(super) struct LatencySample {
     pub p50_us: Option<u64>,
     pub p99_us: Option<u64>,
 }
 
 /// A queue's entry counts by state.
 #[derive(Debug, Deserialize)]
-pub struct Queue {
+pub(super) struct Queue {
     pub service: String,
     pub entries: BTreeMap<String, u64>,
 }
 
 /// One service's row.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Row {
+pub(super) struct Row {
     pub name: String,
     pub state: String,
     /// Calls per second, including failed calls.
@@ -74,7 +74,7 @@ pub struct Row {
 
 /// The latest sample and the rates derived from it.
 #[derive(Default)]
-pub struct ClusterStats {
+pub(super) struct ClusterStats {
     pub answer: Option<ClusterSample>,
     pub rows: Vec<Row>,
     /// The error from the last poll, if it failed.
@@ -85,7 +85,7 @@ pub struct ClusterStats {
 
 impl ClusterStats {
     /// Adds a sample taken at `now`.
-    pub fn add(&mut self, answer: ClusterSample, now: Duration) {
+    pub(super) fn add(&mut self, answer: ClusterSample, now: Duration) {
         let counted = |service: &Service| {
             let counts = [service.calls, service.errors, service.counters.cpu_ns];
             (service.name.clone(), counts)
@@ -120,7 +120,7 @@ impl ClusterStats {
     }
 
     /// Records a failed poll, keeping the last data.
-    pub fn fail(&mut self, problem: String) {
+    pub(super) fn fail(&mut self, problem: String) {
         self.problem = Some(problem);
     }
 }

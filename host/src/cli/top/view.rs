@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 
 /// The sort order of services.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Order {
+pub(super) enum Order {
     Rate,
     Errors,
     Latency,
@@ -31,7 +31,7 @@ const PROBLEMS_MAX: usize = 3;
 
 impl Order {
     /// Returns the sort order for a key.
-    pub fn of(key: char) -> Option<Self> {
+    pub(super) fn of(key: char) -> Option<Self> {
         let known = ORDERS.into_iter().find(|(own, ..)| *own == key);
         known.map(|(.., order)| order)
     }
@@ -51,7 +51,7 @@ impl Order {
 }
 
 /// The view's sort order, scroll position and style.
-pub struct View {
+pub(super) struct View {
     pub order: Order,
     /// Number of table lines scrolled off the top.
     skipped: usize,
@@ -60,7 +60,7 @@ pub struct View {
 
 impl View {
     /// Creates a view that shows the busiest services first.
-    pub fn new(style: Style) -> Self {
+    pub(super) fn new(style: Style) -> Self {
         Self {
             order: Order::Rate,
             skipped: 0,
@@ -69,17 +69,17 @@ impl View {
     }
 
     /// Scrolls up one line.
-    pub fn up(&mut self) {
+    pub(super) fn up(&mut self) {
         self.skipped = self.skipped.saturating_sub(1);
     }
 
     /// Scrolls down one line.
-    pub fn down(&mut self) {
+    pub(super) fn down(&mut self) {
         self.skipped += 1;
     }
 
     /// Renders the lines, clipped to the terminal's size.
-    pub fn lines(
+    pub(super) fn lines(
         &mut self,
         figures: &ClusterStats,
         (columns, rows): (usize, usize),

@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 const WIDTH: u64 = 40;
 
 /// Renders the waterfall.
-pub fn lines(way: &CallTree, style: Style) -> Vec<String> {
+pub(super) fn lines(way: &CallTree, style: Style) -> Vec<String> {
     let mut lines = vec![summary(way)];
     let mut end_us = 0;
     for part in parts(&way.calls) {

@@ -23,7 +23,7 @@ enum Language {
 }
 
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(crate) struct Arguments {
     /// The service's language
     language: Language,
     /// Output directory
@@ -73,7 +73,7 @@ const GO_TUPLE_FIELDS_MAX: usize = 16;
 /// # Errors
 /// The world is unreadable or uses features that the language does not support, or a file cannot be
 /// written.
-pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
+pub(super) fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let disk = os.disk.as_ref();
     let (resolve, package) = packages::read(disk, &arguments.wit).map_err(Failure::usage)?;
     let world = resolve.select_world(&[package], Some(&arguments.world));

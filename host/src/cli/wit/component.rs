@@ -15,7 +15,7 @@ use wit_component::{ComponentEncoder, StringEncoding, embed_component_metadata};
 use wit_parser::{Resolve, WorldId};
 
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(crate) struct Arguments {
     /// The core module
     module: PathBuf,
     /// Output file for the component
@@ -33,7 +33,7 @@ pub struct Arguments {
 ///
 /// # Errors
 /// The module lacks functions of its world, or a file cannot be read or written.
-pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
+pub(super) fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let Arguments {
         module,
         out,

@@ -32,7 +32,7 @@ const PLATFORM: &[(&str, &str)] = files![
 
 /// Whether functions that may block are marked `async`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Form {
+pub(crate) enum Form {
     /// Keep `async`.
     Async,
     /// Remove `async`, for toolchains that do not support it and for components that export
@@ -43,7 +43,7 @@ pub enum Form {
 /// Whether to include a package's worlds. Worlds can depend on packages that the interfaces do not
 /// need.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Worlds {
+pub(crate) enum Worlds {
     /// Include the worlds.
     Kept,
     /// Interfaces only.
@@ -52,7 +52,7 @@ pub enum Worlds {
 
 /// Returns all built-in packages.
 #[must_use]
-pub fn built_in() -> Resolve {
+pub(crate) fn built_in() -> Resolve {
     let wasi = WASI.iter().map(|file| group(&[*file]));
     let groups = wasi.collect::<Result<Vec<_>, String>>();
     let packages = groups.and_then(|wasi| resolved(group(PLATFORM)?, wasi));
@@ -64,7 +64,7 @@ pub fn built_in() -> Resolve {
 ///
 /// # Errors
 /// Returns a message if a file is unreadable or is not valid WIT.
-pub fn read(disk: &dyn Disk, folder: &Path) -> Result<(Resolve, PackageId), String> {
+pub(crate) fn read(disk: &dyn Disk, folder: &Path) -> Result<(Resolve, PackageId), String> {
     let text = |path: &Path| -> io::Result<(String, String)> {
         let text = String::from_utf8_lossy(&disk.read(path)?).into_owned();
         Ok((path.display().to_string(), text))
@@ -136,7 +136,7 @@ fn resolved(
 ///
 /// # Errors
 /// Returns a message if a package cannot be printed.
-pub fn files(
+pub(crate) fn files(
     mut resolve: Resolve,
     wanted: &[PackageId],
     form: Form,

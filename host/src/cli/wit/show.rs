@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use wit_parser::{PackageId, PackageName, Resolve};
 
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(crate) struct Arguments {
     /// Packages to show: http, wasi:http or wasi:http@0.2.12, or a directory with your own package
     #[arg(value_name = "PACKAGE")]
     names: Vec<String>,
@@ -26,7 +26,7 @@ pub struct Arguments {
 ///
 /// # Errors
 /// A package is unknown, or a file cannot be written.
-pub fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
+pub(super) fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let resolve = packages::built_in();
     let is_folder = |name: &&String| {
         choose(&resolve, &[name]).is_err() && os.disk.list(Path::new(name)).is_ok()

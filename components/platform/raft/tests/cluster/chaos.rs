@@ -10,7 +10,7 @@ const PATIENCE_MS: u64 = 8000;
 
 /// Trace hashes of the seeds from 1 on. They must match natively and for the component in the
 /// host's tests.
-pub const TRACES: [u64; 8] = [
+pub(crate) const TRACES: [u64; 8] = [
     5388960130622600261,
     3716181995342932522,
     8817190957788958884,
@@ -22,7 +22,7 @@ pub const TRACES: [u64; 8] = [
 ];
 
 /// Returns the hash of a seed's trace.
-pub fn trace(seed: u64) -> u64 {
+pub(crate) fn trace(seed: u64) -> u64 {
     let mut cluster = Cluster::new(3, seed);
     cluster.trace = Some(vec![]);
     run(&mut cluster, 3);
@@ -33,7 +33,7 @@ pub fn trace(seed: u64) -> u64 {
 }
 
 /// Injects faults into a cluster that started with `count` voters, then lets it heal.
-pub fn run(cluster: &mut Cluster, count: u64) {
+pub(crate) fn run(cluster: &mut Cluster, count: u64) {
     cluster.reports_snapshots = cluster.random.chance(70);
     for host in cluster.hosts.values_mut() {
         host.sync_ms = cluster.random.below(8);

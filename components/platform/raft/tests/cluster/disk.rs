@@ -8,7 +8,7 @@ use std::rc::Rc;
 
 /// A host's stored state.
 #[derive(Clone)]
-pub struct Disk {
+pub(crate) struct Disk {
     pub hard: HardState,
     /// The entry before the first.
     pub base: (u64, u64),
@@ -23,7 +23,7 @@ pub struct Disk {
 
 impl Disk {
     /// Returns a disk that starts from a virtual snapshot with the initial members.
-    pub fn first(members: &Members) -> Self {
+    pub(crate) fn first(members: &Members) -> Self {
         let hard = HardState {
             term: 1,
             vote: 0,
@@ -40,7 +40,7 @@ impl Disk {
     }
 
     /// Returns the disk of a joining replica.
-    pub fn empty() -> Self {
+    pub(crate) fn empty() -> Self {
         let hard = HardState {
             term: 0,
             vote: 0,
@@ -56,7 +56,7 @@ impl Disk {
         }
     }
 
-    pub fn last(&self) -> u64 {
+    pub(crate) fn last(&self) -> u64 {
         self.base.0 + self.entries.len() as u64
     }
 
@@ -64,11 +64,11 @@ impl Disk {
         usize::try_from(index - self.base.0 - 1).expect("the log is short")
     }
 
-    pub fn entry(&self, index: u64) -> &Entry {
+    pub(crate) fn entry(&self, index: u64) -> &Entry {
         &self.entries[self.place(index)]
     }
 
-    pub fn term(&self, index: u64) -> u64 {
+    pub(crate) fn term(&self, index: u64) -> u64 {
         if index == self.base.0 {
             self.base.1
         } else {
@@ -76,7 +76,7 @@ impl Disk {
         }
     }
 
-    pub fn save(&mut self, save: &Save) {
+    pub(crate) fn save(&mut self, save: &Save) {
         if let Some(hard) = save.hard {
             self.hard = hard;
         }
@@ -92,13 +92,13 @@ impl Disk {
         }
     }
 
-    pub fn compact(&mut self, through: u64) {
+    pub(crate) fn compact(&mut self, through: u64) {
         let term = self.term(through);
         self.entries.drain(..=self.place(through));
         self.base = (through, term);
     }
 
-    pub fn snapshot(&self) -> Snapshot {
+    pub(crate) fn snapshot(&self) -> Snapshot {
         Snapshot {
             index: self.applied,
             term: self.term(self.applied),
@@ -106,7 +106,7 @@ impl Disk {
         }
     }
 
-    pub fn boot(&self, id: u64, seed: u64) -> Boot {
+    pub(crate) fn boot(&self, id: u64, seed: u64) -> Boot {
         let mut terms = vec![TermRun {
             index: self.base.0,
             term: self.base.1,
@@ -137,7 +137,7 @@ impl Disk {
 
 /// The log in memory, as the replica reads it.
 #[derive(Clone)]
-pub struct Shared(pub Rc<RefCell<Disk>>);
+pub(crate) struct Shared(pub Rc<RefCell<Disk>>);
 
 impl Log for Shared {
     fn entries(&self, low: u64, high: u64, bytes_max: u64) -> Vec<Entry> {
@@ -158,13 +158,13 @@ impl Log for Shared {
 
 impl Shared {
     /// Returns the index and term of the entry before the first.
-    pub fn base(&self) -> (u64, u64) {
+    pub(crate) fn base(&self) -> (u64, u64) {
         self.0.borrow().base
     }
 }
 
 /// Folds an entry into a checksum.
-pub fn digest(state: u64, entry: &Entry) -> u64 {
+pub(crate) fn digest(state: u64, entry: &Entry) -> u64 {
     let mut state = state ^ entry.index ^ (entry.term << 32);
     if entry.kind == EntryKind::Normal {
         for byte in &entry.data {

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 
 /// The state after each entry, which must be the same on all hosts.
-pub type States = Rc<RefCell<BTreeMap<u64, u64>>>;
+pub(crate) type States = Rc<RefCell<BTreeMap<u64, u64>>>;
 
 /// An item waiting to be applied.
 enum Due {
@@ -20,7 +20,7 @@ enum Due {
     Changed(Changed),
 }
 
-pub struct Host {
+pub(crate) struct Host {
     id: u64,
     states: States,
     replica: Option<Replica<Shared>>,
@@ -46,7 +46,7 @@ pub struct Host {
 }
 
 impl Host {
-    pub fn new(id: u64, disk: Disk, states: States) -> Self {
+    pub(crate) fn new(id: u64, disk: Disk, states: States) -> Self {
         Self {
             id,
             states,
@@ -73,7 +73,7 @@ impl Host {
         }
     }
 
-    pub fn start(&mut self, seed: u64, now_ms: u64) -> Vec<Action> {
+    pub(crate) fn start(&mut self, seed: u64, now_ms: u64) -> Vec<Action> {
         *self.memory.borrow_mut() = self.durable.clone();
         let boot = self.durable.boot(self.id, seed);
         self.handed = boot.applied;
@@ -83,7 +83,7 @@ impl Host {
         self.take(output, now_ms)
     }
 
-    pub fn kill(&mut self, random: &mut Random) {
+    pub(crate) fn kill(&mut self, random: &mut Random) {
         self.replica = None;
         // Some of the in-flight writes reach the disk.
         while !self.saves.is_empty() && random.chance(50) {
@@ -96,11 +96,11 @@ impl Host {
         self.reads_failed.append(&mut self.reads);
     }
 
-    pub fn runs(&self) -> bool {
+    pub(crate) fn runs(&self) -> bool {
         self.replica.is_some()
     }
 
-    pub fn step(&mut self, now_ms: u64, events: Vec<Event>) -> Vec<Action> {
+    pub(crate) fn step(&mut self, now_ms: u64, events: Vec<Event>) -> Vec<Action> {
         for event in &events {
             if let Event::Read(id) = event {
                 self.reads.insert(*id);
@@ -118,39 +118,39 @@ impl Host {
         output.actions
     }
 
-    pub fn is_due(&self, now_ms: u64) -> bool {
+    pub(crate) fn is_due(&self, now_ms: u64) -> bool {
         self.next_ms <= now_ms
     }
 
-    pub fn wait_ms(&self, now_ms: u64) -> u64 {
+    pub(crate) fn wait_ms(&self, now_ms: u64) -> u64 {
         self.next_ms - now_ms
     }
 
-    pub fn standing(&self) -> &Standing {
+    pub(crate) fn standing(&self) -> &Standing {
         &self.standing
     }
 
-    pub fn status(&self) -> Status {
+    pub(crate) fn status(&self) -> Status {
         self.replica.as_ref().expect("it runs").status()
     }
 
-    pub fn applied(&self) -> u64 {
+    pub(crate) fn applied(&self) -> u64 {
         self.memory.borrow().applied
     }
 
-    pub fn last(&self) -> u64 {
+    pub(crate) fn last(&self) -> u64 {
         self.memory.borrow().last()
     }
 
-    pub fn first(&self) -> u64 {
+    pub(crate) fn first(&self) -> u64 {
         self.memory.borrow().base.0 + 1
     }
 
-    pub fn members(&self) -> &Members {
+    pub(crate) fn members(&self) -> &Members {
         &self.members
     }
 
-    pub fn all_members(&self) -> BTreeSet<u64> {
+    pub(crate) fn all_members(&self) -> BTreeSet<u64> {
         let members = &self.members;
         [&members.voters, &members.learners, &members.outgoing]
             .into_iter()
@@ -159,17 +159,17 @@ impl Host {
             .collect()
     }
 
-    pub fn stands(&mut self, standing: &Standing) {
+    pub(crate) fn stands(&mut self, standing: &Standing) {
         self.standing = *standing;
     }
 
-    pub fn proposals(&self, data: Vec<Vec<u8>>) -> Vec<Event> {
+    pub(crate) fn proposals(&self, data: Vec<Vec<u8>>) -> Vec<Event> {
         let term = self.standing.term;
         let proposal = |(index, data)| Event::Propose(Proposal { term, index, data });
         (self.last() + 1..).zip(data).map(proposal).collect()
     }
 
-    pub fn change(&self, changes: Vec<MemberChange>) -> Event {
+    pub(crate) fn change(&self, changes: Vec<MemberChange>) -> Event {
         Event::Change(ChangeProposal {
             term: self.standing.term,
             index: self.last() + 1,
@@ -179,7 +179,7 @@ impl Host {
     }
 
     /// Returns the events due by now: completed syncs, applied entries and log compactions.
-    pub fn passed(&mut self, now_ms: u64, random: &mut Random) -> Vec<Event> {
+    pub(crate) fn passed(&mut self, now_ms: u64, random: &mut Random) -> Vec<Event> {
         let mut events = vec![];
         while self.saves.front().is_some_and(|(at, _)| *at <= now_ms) && !self.is_stuck {
             let (_, save) = self.saves.pop_front().expect("a save is pending");
@@ -223,7 +223,7 @@ impl Host {
     }
 
     /// Persists the state and compacts the entries that it covers.
-    pub fn checkpoint(&mut self, keep: u64) -> Option<Event> {
+    pub(crate) fn checkpoint(&mut self, keep: u64) -> Option<Event> {
         let mut memory = self.memory.borrow_mut();
         if !self.saves.is_empty() || self.replica.is_none() {
             return None;
@@ -249,7 +249,7 @@ impl Host {
         }
     }
 
-    pub fn commit(&mut self, first: u64, last: u64) -> Vec<(u64, u64, Vec<u8>)> {
+    pub(crate) fn commit(&mut self, first: u64, last: u64) -> Vec<(u64, u64, Vec<u8>)> {
         assert_eq!(
             first,
             self.handed + 1,
@@ -265,7 +265,7 @@ impl Host {
         (first..=last).map(entry).collect()
     }
 
-    pub fn carry_out(&mut self, action: Action, now_ms: u64, random: &mut Random) {
+    pub(crate) fn carry_out(&mut self, action: Action, now_ms: u64, random: &mut Random) {
         match action {
             Action::Save(save) => {
                 let mut memory = self.memory.borrow_mut();

@@ -6,7 +6,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 /// A single replica that the test steps manually.
-pub struct Lone {
+pub(crate) struct Lone {
     pub disk: Rc<RefCell<Disk>>,
     pub replica: Replica<Shared>,
     pub now_ms: u64,
@@ -14,7 +14,7 @@ pub struct Lone {
 }
 
 impl Lone {
-    pub fn start(disk: Disk) -> Self {
+    pub(crate) fn start(disk: Disk) -> Self {
         let boot = disk.boot(1, 7);
         let disk = Rc::new(RefCell::new(disk));
         let (replica, last) = Replica::start(&boot, Shared(Rc::clone(&disk)));
@@ -28,33 +28,33 @@ impl Lone {
         lone
     }
 
-    pub fn keep(&mut self) {
+    pub(crate) fn keep(&mut self) {
         for save in self.saves() {
             self.disk.borrow_mut().save(&save);
         }
     }
 
-    pub fn step(&mut self, events: Vec<Event>) -> &Output {
+    pub(crate) fn step(&mut self, events: Vec<Event>) -> &Output {
         self.last = self.replica.step(self.now_ms, events);
         self.keep();
         &self.last
     }
 
     /// Reports all saves as persisted.
-    pub fn persist(&mut self) -> &Output {
+    pub(crate) fn persist(&mut self) -> &Output {
         let tokens = self.saves().into_iter().map(|save| save.token);
         let events = tokens.map(Event::Persisted).collect();
         self.step(events)
     }
 
     /// Persists until nothing is left to save.
-    pub fn settle(&mut self) {
+    pub(crate) fn settle(&mut self) {
         while !self.saves().is_empty() {
             self.persist();
         }
     }
 
-    pub fn saves(&self) -> Vec<Save> {
+    pub(crate) fn saves(&self) -> Vec<Save> {
         let saves = self.last.actions.iter().filter_map(|action| match action {
             Action::Save(save) => Some(save.clone()),
             _ => None,
@@ -62,7 +62,7 @@ impl Lone {
         saves.collect()
     }
 
-    pub fn sent(&self) -> Vec<MessageKind> {
+    pub(crate) fn sent(&self) -> Vec<MessageKind> {
         let sent = self.last.actions.iter().filter_map(|action| match action {
             Action::Send(message) => Some(message.kind),
             _ => None,
@@ -71,7 +71,7 @@ impl Lone {
     }
 
     /// Advances the time by `ms`, stepping as late as the replica allows.
-    pub fn wait_ms(&mut self, ms: u64) {
+    pub(crate) fn wait_ms(&mut self, ms: u64) {
         let end_ms = self.now_ms + ms;
         while self.now_ms < end_ms {
             self.now_ms = end_ms.min(self.now_ms + self.last.next_ms.max(1));
@@ -79,11 +79,11 @@ impl Lone {
         }
     }
 
-    pub fn role(&self) -> Role {
+    pub(crate) fn role(&self) -> Role {
         self.replica.status().standing.role
     }
 
-    pub fn term(&self) -> u64 {
+    pub(crate) fn term(&self) -> u64 {
         self.replica.status().standing.term
     }
 }

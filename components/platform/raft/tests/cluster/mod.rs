@@ -9,12 +9,12 @@
     reason = "each test uses only part of this module"
 )]
 
-pub mod chaos;
-pub mod disk;
-pub mod host;
-pub mod lone;
-pub mod net;
-pub mod random;
+pub(super) mod chaos;
+pub(super) mod disk;
+pub(super) mod host;
+pub(super) mod lone;
+pub(super) mod net;
+pub(super) mod random;
 
 use super::engine::{Action, Event, Members, MessageKind, Role};
 use disk::Disk;
@@ -24,7 +24,7 @@ use random::Random;
 use std::collections::BTreeMap;
 
 /// An in-process cluster on virtual time.
-pub struct Cluster {
+pub(super) struct Cluster {
     pub random: Random,
     pub now_ms: u64,
     pub hosts: BTreeMap<u64, Host>,
@@ -44,7 +44,7 @@ pub struct Cluster {
 }
 
 /// Returns a membership with voters only.
-pub fn members(voters: &[u64]) -> Members {
+pub(super) fn members(voters: &[u64]) -> Members {
     Members {
         voters: voters.to_vec(),
         learners: vec![],
@@ -56,7 +56,7 @@ pub fn members(voters: &[u64]) -> Members {
 
 impl Cluster {
     /// Creates `count` voters whose only initial state is the membership.
-    pub fn new(count: u64, seed: u64) -> Self {
+    pub(super) fn new(count: u64, seed: u64) -> Self {
         let voters: Vec<u64> = (1..=count).collect();
         let mut cluster = Self {
             random: Random::new(seed),
@@ -79,7 +79,7 @@ impl Cluster {
     }
 
     /// Like `new`, but waits for a leader that has committed an entry.
-    pub fn led(count: u64, seed: u64) -> (Self, u64) {
+    pub(super) fn led(count: u64, seed: u64) -> (Self, u64) {
         let mut cluster = Self::new(count, seed);
         assert!(cluster.until(1000, Self::agrees), "no leader");
         let leader = cluster.leader().expect("the cluster has a leader");
@@ -87,7 +87,7 @@ impl Cluster {
     }
 
     /// Adds an empty replica that is not a member yet.
-    pub fn join(&mut self, id: u64) {
+    pub(super) fn join(&mut self, id: u64) {
         self.add(id, Disk::empty());
     }
 
@@ -98,26 +98,26 @@ impl Cluster {
     }
 
     /// Starts a replica from its disk.
-    pub fn start(&mut self, id: u64) {
+    pub(super) fn start(&mut self, id: u64) {
         let seed = self.random.next();
         let now_ms = self.now_ms;
         let actions = self.host(id).start(seed, now_ms);
         self.carry_out(id, actions);
     }
 
-    pub fn host(&mut self, id: u64) -> &mut Host {
+    pub(super) fn host(&mut self, id: u64) -> &mut Host {
         self.hosts.get_mut(&id).expect("the host exists")
     }
 
     /// Crashes a replica. Some or all of its unfinished writes are lost.
-    pub fn kill(&mut self, id: u64) {
+    pub(super) fn kill(&mut self, id: u64) {
         let host = self.hosts.get_mut(&id).expect("the host exists");
         host.kill(&mut self.random);
         self.net.forget(id);
     }
 
     /// Notifies every running replica that the connection to `id` broke.
-    pub fn lose(&mut self, id: u64) {
+    pub(super) fn lose(&mut self, id: u64) {
         for other in self.living() {
             if other != id {
                 self.tell(other, vec![Event::PeerLost(id)]);
@@ -126,13 +126,13 @@ impl Cluster {
     }
 
     /// Returns the running replicas.
-    pub fn living(&self) -> Vec<u64> {
+    pub(super) fn living(&self) -> Vec<u64> {
         let living = self.hosts.iter().filter(|(_, host)| host.runs());
         living.map(|(id, _)| *id).collect()
     }
 
     /// Returns the running leader with the highest term.
-    pub fn leader(&self) -> Option<u64> {
+    pub(super) fn leader(&self) -> Option<u64> {
         let leaders = self.living().into_iter().filter_map(|id| {
             let standing = self.hosts[&id].standing();
             (standing.role == Role::Leader).then_some((standing.term, id))
@@ -141,7 +141,7 @@ impl Cluster {
     }
 
     /// Steps a replica with events and executes its actions.
-    pub fn tell(&mut self, id: u64, events: Vec<Event>) {
+    pub(super) fn tell(&mut self, id: u64, events: Vec<Event>) {
         for event in &events {
             if let Event::Read(read) = event {
                 self.asked.insert(*read, self.last_committed());
@@ -153,7 +153,7 @@ impl Cluster {
     }
 
     /// Proposes entries on a replica that believes it is the leader.
-    pub fn propose(&mut self, id: u64, count: u64) {
+    pub(super) fn propose(&mut self, id: u64, count: u64) {
         let from = self.made;
         self.made += count;
         let data = (from..self.made).map(|number| format!("data {number}").into_bytes());
@@ -162,7 +162,7 @@ impl Cluster {
     }
 
     /// Starts a read on any replica and returns the read's ID.
-    pub fn read(&mut self, id: u64) -> u64 {
+    pub(super) fn read(&mut self, id: u64) -> u64 {
         self.made += 1;
         let read = self.made;
         self.tell(id, vec![Event::Read(read)]);
@@ -170,7 +170,7 @@ impl Cluster {
     }
 
     /// Advances the time by a millisecond.
-    pub fn pass(&mut self) {
+    pub(super) fn pass(&mut self) {
         self.now_ms += 1;
         let now_ms = self.now_ms;
         for id in self.living() {
@@ -191,14 +191,14 @@ impl Cluster {
         }
     }
 
-    pub fn pass_ms(&mut self, ms: u64) {
+    pub(super) fn pass_ms(&mut self, ms: u64) {
         for _ in 0..ms {
             self.pass();
         }
     }
 
     /// Advances the time until `is_so` holds. Returns whether it did before the timeout.
-    pub fn until(&mut self, patience_ms: u64, mut is_so: impl FnMut(&Self) -> bool) -> bool {
+    pub(super) fn until(&mut self, patience_ms: u64, mut is_so: impl FnMut(&Self) -> bool) -> bool {
         let end_ms = self.now_ms + patience_ms;
         while !is_so(self) {
             if self.now_ms >= end_ms {
@@ -211,7 +211,7 @@ impl Cluster {
 
     /// Returns whether there is a leader and all running members have applied every committed
     /// entry.
-    pub fn agrees(&self) -> bool {
+    pub(super) fn agrees(&self) -> bool {
         let last = self.last_committed();
         let Some(leader) = self.leader() else {
             return false;
@@ -223,7 +223,7 @@ impl Cluster {
     }
 
     /// Describes the cluster's state for a failure message.
-    pub fn describe(&self) -> String {
+    pub(super) fn describe(&self) -> String {
         let host = |(id, host): (&u64, &Host)| {
             let members = host.members();
             let status = host.runs().then(|| host.status());
@@ -234,7 +234,7 @@ impl Cluster {
     }
 
     /// Returns the index of the last committed entry.
-    pub fn last_committed(&self) -> u64 {
+    pub(super) fn last_committed(&self) -> u64 {
         self.committed.keys().next_back().copied().unwrap_or(0)
     }
 

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 /// In-flight messages and the fault settings.
 #[derive(Default)]
-pub struct Net {
+pub(crate) struct Net {
     /// Each message with its arrival time.
     messages: Vec<(u64, Message)>,
     /// Blocked directions.
@@ -22,19 +22,19 @@ pub struct Net {
 }
 
 impl Net {
-    pub fn cut(&mut self, from: u64, to: u64) {
+    pub(crate) fn cut(&mut self, from: u64, to: u64) {
         self.cut.insert((from, to));
     }
 
     /// Disconnects one replica from all others.
-    pub fn isolate(&mut self, id: u64, others: impl IntoIterator<Item = u64>) {
+    pub(crate) fn isolate(&mut self, id: u64, others: impl IntoIterator<Item = u64>) {
         for other in others {
             self.cut(id, other);
             self.cut(other, id);
         }
     }
 
-    pub fn heal(&mut self) {
+    pub(crate) fn heal(&mut self) {
         *self = Self {
             messages: std::mem::take(&mut self.messages),
             ..Self::default()
@@ -42,16 +42,16 @@ impl Net {
     }
 
     /// Drops the messages to a stopped host, whose connections broke.
-    pub fn forget(&mut self, id: u64) {
+    pub(crate) fn forget(&mut self, id: u64) {
         self.messages.retain(|(_, message)| message.to != id);
     }
 
     /// Drops the in-flight messages from `id`, as a broken connection would.
-    pub fn silence(&mut self, id: u64) {
+    pub(crate) fn silence(&mut self, id: u64) {
         self.messages.retain(|(_, message)| message.from != id);
     }
 
-    pub fn send(&mut self, message: Message, now_ms: u64, random: &mut Random) {
+    pub(crate) fn send(&mut self, message: Message, now_ms: u64, random: &mut Random) {
         let is_cut = self.cut.contains(&(message.from, message.to));
         if is_cut || random.chance(self.loss_percent) || self.lost_kind == Some(message.kind) {
             return;
@@ -66,13 +66,13 @@ impl Net {
     }
 
     /// Takes the receivers of the delivered snapshots from `id`.
-    pub fn take_sent(&mut self, id: u64) -> Vec<u64> {
+    pub(crate) fn take_sent(&mut self, id: u64) -> Vec<u64> {
         let sent = self.sent.extract_if(.., |(from, _)| *from == id);
         sent.map(|(_, to)| to).collect()
     }
 
     /// Takes the messages that have arrived at `id` by now.
-    pub fn due(&mut self, id: u64, now_ms: u64) -> Vec<Message> {
+    pub(crate) fn due(&mut self, id: u64, now_ms: u64) -> Vec<Message> {
         let is_due = |(at_ms, message): &mut (u64, Message)| *at_ms <= now_ms && message.to == id;
         let mut due: Vec<_> = self.messages.extract_if(.., is_due).collect();
         due.sort_by_key(|(at_ms, _)| *at_ms);

@@ -36,7 +36,7 @@ type PeerRequest = (usize, Option<Value>);
 ///
 /// # Errors
 /// [`AdminError::Refused`]: chaos is not enabled.
-pub async fn faults(admin: &Admin) -> Result<Faults, AdminError> {
+pub(crate) async fn faults(admin: &Admin) -> Result<Faults, AdminError> {
     let mut all = super::faults(admin)?;
     let questions = others(admin).map(|host| (host, None)).collect();
     for (host, answer) in ask(admin, "/v1/chaos?scope=host", questions).await {
@@ -61,7 +61,7 @@ pub async fn faults(admin: &Admin) -> Result<Faults, AdminError> {
 /// - [`AdminError::Invalid`]: a link or the fault is invalid. Nothing was injected.
 /// - [`AdminError::Refused`]: chaos is not enabled, or a host failed. The message lists the changes
 ///   that succeeded.
-pub async fn inject(admin: &Admin, injection: &Injection) -> Result<Value, AdminError> {
+pub(crate) async fn inject(admin: &Admin, injection: &Injection) -> Result<Value, AdminError> {
     admin.chaos.check_enabled()?;
     injection.fault()?;
     let plan = plan(&admin.config, &injection.links)?;
@@ -98,7 +98,7 @@ pub async fn inject(admin: &Admin, injection: &Injection) -> Result<Value, Admin
 ///
 /// # Errors
 /// See [`inject`].
-pub async fn heal(admin: &Admin, healing: &HealRequest) -> Result<Value, AdminError> {
+pub(crate) async fn heal(admin: &Admin, healing: &HealRequest) -> Result<Value, AdminError> {
     admin.chaos.check_enabled()?;
     let (mut lines, mut failed) = (Vec::new(), Vec::new());
     let questions = match &healing.links {
@@ -139,7 +139,7 @@ pub async fn heal(admin: &Admin, healing: &HealRequest) -> Result<Value, AdminEr
 /// - [`AdminError::Refused`]: chaos is not enabled, or the operation failed on the host.
 /// - [`AdminError::Invalid`]: the host is unknown.
 /// - [`AdminError::NotFound`]: the service is unknown.
-pub async fn service(
+pub(crate) async fn service(
     admin: &Admin,
     service: &str,
     change: Change,

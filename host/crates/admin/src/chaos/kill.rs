@@ -19,7 +19,7 @@ const WITHIN: Duration = Duration::from_secs(2);
 /// # Errors
 /// - [`AdminError::NotFound`]: the host is unknown.
 /// - [`AdminError::Refused`]: chaos is not enabled, or the host does not respond.
-pub async fn host(admin: &Admin, host: &str) -> Result<Value, AdminError> {
+pub(crate) async fn host(admin: &Admin, host: &str) -> Result<Value, AdminError> {
     admin.chaos.check_enabled()?;
     let place = admin.config.host_index(host);
     let place = place.map_err(|error| AdminError::NotFound(error.to_string()))?;

@@ -10,7 +10,7 @@ const LINES_MAX: usize = 8;
 const TOGETHER_MS: f64 = 2_000.0;
 
 /// Returns the `happenings` section.
-pub fn show(hosts: &[ObservedHost], told: &LeadershipHistory, changes: &Value) -> Value {
+pub(super) fn show(hosts: &[ObservedHost], told: &LeadershipHistory, changes: &Value) -> Value {
     let mut lines: Vec<(f64, Value)> = hosts.iter().filter_map(host).collect();
     lines.extend(leaders(&told.elections));
     let revisions = changes["revisions"].as_array().into_iter().flatten();

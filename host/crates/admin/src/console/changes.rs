@@ -16,14 +16,14 @@ const REVISIONS_MAX: usize = 30;
 
 /// The most recent poll result.
 #[derive(Default)]
-pub struct ChangesPoll {
+pub(super) struct ChangesPoll {
     at: Option<Duration>,
     said: Option<Result<control::ControlStatus, String>>,
 }
 
 impl ChangesPoll {
     /// Returns the section, polling the cluster if a poll is due.
-    pub async fn look(&mut self, admin: &Admin, shares: &[&HostReport]) -> Value {
+    pub(super) async fn look(&mut self, admin: &Admin, shares: &[&HostReport]) -> Value {
         let now = admin.os.clock.monotonic();
         let is_due = self.at.is_none_or(|at| now.saturating_sub(at) >= EVERY);
         if is_due && admin.config.cluster.control {

@@ -15,7 +15,7 @@ use tokio::sync::watch;
 type NextEvents = dyn Future<Output = Option<(Bytes, Subscriber)>> + Send;
 
 /// The response body. A slow reader skips intermediate states and receives only the latest.
-pub struct Events(Pin<Box<NextEvents>>);
+pub(crate) struct Events(Pin<Box<NextEvents>>);
 
 struct Subscriber {
     seat: ConsoleSession,
@@ -26,7 +26,7 @@ struct Subscriber {
 impl Events {
     /// Streams changes until the console disconnects or the host stops.
     #[must_use]
-    pub fn new(seat: ConsoleSession, stopped: watch::Receiver<bool>) -> Self {
+    pub(crate) fn new(seat: ConsoleSession, stopped: watch::Receiver<bool>) -> Self {
         let follower = Subscriber {
             seat,
             sent: StreamCursor::default(),

@@ -30,7 +30,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(60);
 
 /// State carried between polls.
 #[derive(Default)]
-pub struct Feed {
+pub(super) struct Feed {
     /// Time of the last poll.
     at: Duration,
     /// Requests in flight. There is at most one per host, however slow the host is.
@@ -48,7 +48,7 @@ pub struct Feed {
 }
 
 /// Polls the hosts and publishes the result while any console is open.
-pub async fn run(admin: Arc<Admin>) {
+pub(super) async fn run(admin: Arc<Admin>) {
     let (clock, console) = (admin.os.clock.as_ref(), &admin.console);
     let mut feed = Feed::default();
     loop {

@@ -13,7 +13,7 @@ const REIGNS_MAX: usize = 12;
 
 /// The leader of a service in one term.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-pub struct LeaderTerm {
+pub(super) struct LeaderTerm {
     /// The term.
     pub term: u64,
     /// The leader's host.
@@ -26,7 +26,7 @@ pub struct LeaderTerm {
 
 /// A leader change in a service.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-pub struct Election {
+pub(super) struct Election {
     /// The service.
     pub service: String,
     /// The new term.
@@ -43,7 +43,7 @@ pub struct Election {
 
 /// An event in an election.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-pub struct ElectionEvent {
+pub(super) struct ElectionEvent {
     /// The host.
     pub lane: String,
     /// Time since the start of the election.
@@ -56,7 +56,7 @@ pub struct ElectionEvent {
 
 /// Leadership history derived from the steps of all hosts.
 #[derive(Debug, Default)]
-pub struct LeadershipHistory {
+pub(super) struct LeadershipHistory {
     /// Leaders by service, oldest first.
     pub reigns: BTreeMap<String, Vec<LeaderTerm>>,
     /// The last election of each service.
@@ -64,7 +64,7 @@ pub struct LeadershipHistory {
 }
 
 /// Reconstructs the leadership history from the steps that the hosts recorded.
-pub fn elections(shares: &[&HostReport]) -> LeadershipHistory {
+pub(super) fn elections(shares: &[&HostReport]) -> LeadershipHistory {
     let steps = shares.iter().flat_map(|share| &share.steps);
     let services: BTreeSet<&str> = steps.clone().map(|step| step.service.as_str()).collect();
     let mut told = LeadershipHistory::default();
@@ -181,7 +181,7 @@ fn milliseconds(microseconds: u64) -> f64 {
 }
 
 /// Returns the `groups` section.
-pub fn show(
+pub(super) fn show(
     admin: &Admin,
     shares: &[&HostReport],
     window: &Window,

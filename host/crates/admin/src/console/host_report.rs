@@ -26,7 +26,7 @@ const LINES_MAX: u64 = 200;
 
 /// One host's console report.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct HostReport {
+pub(crate) struct HostReport {
     /// The data that `status` shows.
     pub part: HostStatusReport,
     /// The host's start time, in Unix milliseconds.
@@ -51,7 +51,7 @@ pub struct HostReport {
 
 /// Statistics for one caller and callee pair since the host started.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Calls {
+pub(crate) struct Calls {
     /// A service, or an entry point: `http`, `api`.
     pub from: String,
     /// The called service.
@@ -62,7 +62,7 @@ pub struct Calls {
 
 /// Latencies of a canary and of the stable version.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct CanaryLatencies {
+pub(crate) struct CanaryLatencies {
     /// The service.
     pub service: String,
     /// The canary's version number.
@@ -77,13 +77,16 @@ pub struct CanaryLatencies {
 ///
 /// # Errors
 /// [`AdminError::Invalid`]: `after` is not a number.
-pub async fn answer(admin: &Admin, query: &BTreeMap<String, String>) -> Result<Value, AdminError> {
+pub(crate) async fn answer(
+    admin: &Admin,
+    query: &BTreeMap<String, String>,
+) -> Result<Value, AdminError> {
     let after = logs::number(query, "after")?.unwrap_or(0);
     Ok(json!(own(admin, after).await))
 }
 
 /// Returns this host's report, with the log lines after sequence number `after`.
-pub async fn own(admin: &Admin, after: u64) -> HostReport {
+pub(crate) async fn own(admin: &Admin, after: u64) -> HostReport {
     let (lines, next) = lines(admin, after);
     let now = admin.os.clock.monotonic();
     let uptime = now.saturating_sub(admin.started);
@@ -125,7 +128,7 @@ async fn logged(admin: &Admin) -> BTreeMap<String, u64> {
 }
 
 /// Returns statistics for calls that originated on this host, by caller and callee.
-pub fn calls(admin: &Admin) -> Vec<Calls> {
+pub(crate) fn calls(admin: &Admin) -> Vec<Calls> {
     let of = |slot: &bookshop_services::Slot| {
         let to = slot.service.name.to_string();
         let calls = slot.service.callers.snapshot().into_iter();
@@ -153,7 +156,7 @@ fn trials(admin: &Admin) -> Vec<CanaryLatencies> {
 }
 
 /// Fetches a peer's report. Returns `None` if no valid report arrives in time.
-pub async fn ask(
+pub(crate) async fn ask(
     os: &bookshop_os::Os,
     place: AdminEndpoint,
     name: &str,

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 /// The observed state of a host.
 #[derive(Debug, Clone, PartialEq)]
-pub struct ObservedHost {
+pub(super) struct ObservedHost {
     /// Host name.
     pub name: String,
     /// Process ID.
@@ -29,10 +29,10 @@ pub struct ObservedHost {
 
 /// Each host at the previous poll: its state, the start of that state, and a timestamped sample of
 /// its CPU time.
-pub type PreviousPoll = BTreeMap<String, (&'static str, u64, Option<(u64, u64)>)>;
+pub(super) type PreviousPoll = BTreeMap<String, (&'static str, u64, Option<(u64, u64)>)>;
 
 /// Returns the state of all hosts, in cluster file order.
-pub fn see(
+pub(super) fn see(
     admin: &Admin,
     shares: &[&HostReport],
     before: &mut PreviousPoll,
@@ -76,7 +76,7 @@ pub fn see(
 }
 
 /// Returns whether a host responds to this host's probes.
-pub fn is_up(peers: &Peers, name: &str) -> bool {
+pub(super) fn is_up(peers: &Peers, name: &str) -> bool {
     let mut others = peers.indexes().map(|index| peers.get(index));
     others.any(|peer| peer.name.as_str() == name && matches!(peer.view().health, Health::Up))
 }
@@ -95,7 +95,7 @@ fn state(said: &str, answers: bool) -> (&'static str, Option<&'static str>) {
 }
 
 /// Returns the `cluster` section.
-pub fn show(
+pub(super) fn show(
     admin: &Admin,
     shares: &[&HostReport],
     seen: &[ObservedHost],

@@ -12,13 +12,13 @@ use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 
 mod activity;
 mod changes;
-pub mod events;
+pub(crate) mod events;
 mod feed;
 mod groups;
-pub mod host_report;
+pub(crate) mod host_report;
 mod hosts;
-pub mod page;
-pub mod queue;
+pub(crate) mod page;
+pub(crate) mod queue;
 mod role_history;
 mod services;
 mod state;

@@ -11,7 +11,7 @@ const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; i
 
 /// A static file of the console.
 #[derive(Debug, Clone, Copy)]
-pub struct File {
+pub(crate) struct File {
     /// Path relative to `/`. Empty for the index page.
     name: &'static str,
     text: &'static str,
@@ -34,7 +34,7 @@ const FILES: &[File] = files! {
 impl File {
     /// Returns the file that matches a request, if any.
     #[must_use]
-    pub fn of(method: &Method, path: &str) -> Option<Self> {
+    pub(crate) fn of(method: &Method, path: &str) -> Option<Self> {
         let name = path.strip_prefix('/').filter(|_| *method == Method::GET)?;
         let name = if name == "index.html" { "" } else { name };
         FILES.iter().copied().find(|file| file.name == name)
@@ -42,7 +42,7 @@ impl File {
 
     /// Returns whether this is the index page, which other sites may link to.
     #[must_use]
-    pub fn is_page(self) -> bool {
+    pub(crate) fn is_page(self) -> bool {
         self.name.is_empty()
     }
 
@@ -57,7 +57,7 @@ impl File {
 
     /// Returns the response that serves this file.
     #[must_use]
-    pub fn answer(self) -> Response<Full<Bytes>> {
+    pub(crate) fn answer(self) -> Response<Full<Bytes>> {
         let mut response = Response::new(Full::new(Bytes::from_static(self.text.as_bytes())));
         let headers = response.headers_mut();
         for (name, value) in [

@@ -39,7 +39,7 @@ const EVERY: Duration = Duration::from_secs(5);
 
 /// The queue's cached contents and depth history.
 #[derive(Default)]
-pub struct Depths {
+pub(crate) struct Depths {
     depths: VecDeque<u64>,
     /// The position of the queue's state at the last poll, and the time of that poll.
     at: Option<(u64, Duration)>,
@@ -49,7 +49,7 @@ pub struct Depths {
 /// Cached dead letter count of each queue, with the time it was read. Reading calls the service, so
 /// frequent `status` polls share one result.
 #[derive(Default)]
-pub struct DeadLetterCounts(Mutex<BTreeMap<Arc<str>, (Duration, u64)>>);
+pub(crate) struct DeadLetterCounts(Mutex<BTreeMap<Arc<str>, (Duration, u64)>>);
 
 impl DeadLetterCounts {
     fn lock(&self) -> MutexGuard<'_, BTreeMap<Arc<str>, (Duration, u64)>> {
@@ -59,7 +59,7 @@ impl DeadLetterCounts {
 
 /// Body of `POST /v1/console/queue/redrive` and `discard`.
 #[derive(Debug, Deserialize)]
-pub struct DeadLetterRequest {
+pub(crate) struct DeadLetterRequest {
     /// The entry's ID.
     pub id: String,
 }
@@ -71,7 +71,7 @@ struct Queue<'a> {
 
 impl Depths {
     /// Returns the `queue` section, or `null` if the application has no queue.
-    pub async fn look(&mut self, admin: &Admin) -> Value {
+    pub(crate) async fn look(&mut self, admin: &Admin) -> Value {
         let Some(queue) = find(admin) else {
             return Value::Null;
         };
@@ -109,7 +109,7 @@ impl Depths {
 /// # Errors
 /// - [`AdminError::NotFound`]: there is no queue.
 /// - [`AdminError::Refused`]: the call to the queue failed.
-pub async fn decide(
+pub(crate) async fn decide(
     admin: &Admin,
     verb: &str,
     decision: &DeadLetterRequest,
@@ -129,7 +129,7 @@ pub async fn decide(
 
 /// Selects which queues to report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum QueueFilter {
+pub(crate) enum QueueFilter {
     /// All queues of the application.
     All,
     /// Only queues led by this host, so that polling all hosts reports each queue once.
@@ -137,7 +137,10 @@ pub enum QueueFilter {
 }
 
 /// Returns each queue's entry counts by state.
-pub async fn depths(admin: &Admin, which: QueueFilter) -> Vec<(String, [(&'static str, u64); 4])> {
+pub(crate) async fn depths(
+    admin: &Admin,
+    which: QueueFilter,
+) -> Vec<(String, [(&'static str, u64); 4])> {
     let clock = admin.os.clock.as_ref();
     let until = clock.monotonic().saturating_add(WITHIN);
     let mut depths = Vec::new();
@@ -161,7 +164,7 @@ pub async fn depths(admin: &Admin, which: QueueFilter) -> Vec<(String, [(&'stati
 
 /// Returns each queue's dead letter count, at most [`EVERY`] old. An unresponsive queue counts
 /// as 0.
-pub async fn dead(admin: &Admin) -> Vec<(String, u64)> {
+pub(crate) async fn dead(admin: &Admin) -> Vec<(String, u64)> {
     let (now, counts) = (admin.os.clock.monotonic(), &admin.console.dead);
     let mut dead = Vec::new();
     for queue in all(admin) {

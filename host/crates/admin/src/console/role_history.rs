@@ -17,7 +17,7 @@ const STEPS_MAX: usize = 32;
 
 /// A replica's role change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RoleChange {
+pub(crate) struct RoleChange {
     /// The replicated service.
     pub service: String,
     /// The host of the replica.
@@ -36,7 +36,7 @@ pub struct RoleChange {
 
 /// The steps of this host's replicas by service, oldest first.
 #[derive(Default)]
-pub struct RoleHistory(Mutex<BTreeMap<String, VecDeque<RoleChange>>>);
+pub(super) struct RoleHistory(Mutex<BTreeMap<String, VecDeque<RoleChange>>>);
 
 impl RoleHistory {
     fn add(&self, step: RoleChange) {
@@ -50,7 +50,7 @@ impl RoleHistory {
 
     /// Returns all retained steps, in order within each service.
     #[must_use]
-    pub fn steps(&self) -> Vec<RoleChange> {
+    pub(super) fn steps(&self) -> Vec<RoleChange> {
         let services = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         services.values().flatten().cloned().collect()
     }
@@ -58,7 +58,7 @@ impl RoleHistory {
 
 /// Starts a recording task for each replica on this host.
 #[must_use]
-pub fn start(admin: &Arc<Admin>) -> Vec<Task<()>> {
+pub(super) fn start(admin: &Arc<Admin>) -> Vec<Task<()>> {
     let replicas = admin.services.iter().flat_map(|slot| {
         let groups = slot.service.config.groups().zip(&slot.groups);
         groups.map(|(name, group)| (name.to_string(), group.standing()))

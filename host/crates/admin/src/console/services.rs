@@ -11,10 +11,10 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 const HISTORY_MAX: usize = 60;
 
 /// The p99 latency of each service, one sample per poll.
-pub type Latencies = BTreeMap<String, VecDeque<u64>>;
+pub(super) type Latencies = BTreeMap<String, VecDeque<u64>>;
 
 /// Returns the `services` section.
-pub fn show(
+pub(super) fn show(
     admin: &Admin,
     shares: &[&HostReport],
     window: &Window,

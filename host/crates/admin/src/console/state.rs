@@ -11,7 +11,7 @@ const LINES_MAX: usize = 600;
 
 /// A snapshot of all sections.
 #[derive(Debug, Clone, Default)]
-pub struct State {
+pub(super) struct State {
     number: u64,
     parts: Vec<Part>,
     /// The newest log lines of all hosts, with their sequence numbers.
@@ -28,7 +28,7 @@ struct Part {
 
 /// A console's position in the event stream.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct StreamCursor {
+pub(super) struct StreamCursor {
     state: u64,
     line: u64,
 }
@@ -36,7 +36,7 @@ pub struct StreamCursor {
 impl State {
     /// Returns the next state, with these sections and the additional log lines.
     #[must_use]
-    pub fn next(&self, parts: Vec<(&'static str, Value)>, lines: Vec<Value>) -> Self {
+    pub(super) fn next(&self, parts: Vec<(&'static str, Value)>, lines: Vec<Value>) -> Self {
         let number = self.number + 1;
         let part = |(name, value)| {
             let event = event(name, &value);
@@ -69,7 +69,7 @@ impl State {
 
     /// Returns the events that a console has not received, and its new position.
     #[must_use]
-    pub fn since(&self, sent: StreamCursor) -> (Vec<Bytes>, StreamCursor) {
+    pub(super) fn since(&self, sent: StreamCursor) -> (Vec<Bytes>, StreamCursor) {
         let parts = self.parts.iter().filter(|part| part.since > sent.state);
         let mut events: Vec<Bytes> = parts.map(|part| part.event.clone()).collect();
         let new = self.lines.iter().filter(|(number, _)| *number > sent.line);

@@ -10,7 +10,7 @@ const WITHIN: Duration = Duration::from_secs(10);
 
 /// Identifies a set of counters.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub enum CounterKey {
+pub(super) enum CounterKey {
     /// Calls to a service on a host.
     Service { host: String, service: String },
     /// Calls for one caller and callee pair that originated on a host.
@@ -27,11 +27,11 @@ type CounterSample = BTreeMap<CounterKey, CallStatsSnapshot>;
 
 /// Recent counter samples, oldest first.
 #[derive(Default)]
-pub struct Window(VecDeque<(Duration, CounterSample)>);
+pub(super) struct Window(VecDeque<(Duration, CounterSample)>);
 
 /// Call statistics over the window.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct WindowStats {
+pub(super) struct WindowStats {
     /// Calls per second, including failed calls.
     pub calls_per_s: f64,
     /// Percentage of calls that failed.
@@ -45,12 +45,12 @@ pub struct WindowStats {
 impl Window {
     /// Returns `true` if the window has no samples.
     #[must_use]
-    pub fn is_new(&self) -> bool {
+    pub(super) fn is_new(&self) -> bool {
         self.0.is_empty()
     }
 
     /// Adds a sample and drops those that have left the window.
-    pub fn add(&mut self, now: Duration, figures: CounterSample) {
+    pub(super) fn add(&mut self, now: Duration, figures: CounterSample) {
         self.0.push_back((now, figures));
         let is_enough = |(at, _): &(Duration, CounterSample)| now.saturating_sub(*at) >= WITHIN;
         while self.0.get(1).is_some_and(is_enough) {
@@ -59,7 +59,7 @@ impl Window {
     }
 
     /// Returns statistics across all hosts for the counters that match `is_meant`.
-    pub fn lately(&self, is_meant: impl Fn(&CounterKey) -> bool) -> WindowStats {
+    pub(crate) fn lately(&self, is_meant: impl Fn(&CounterKey) -> bool) -> WindowStats {
         let Some((now, newest)) = self.0.back() else {
             return WindowStats::default();
         };
@@ -99,7 +99,7 @@ impl Window {
 
 /// Rounds to two decimal places.
 #[must_use]
-pub fn rounded(value: f64) -> f64 {
+pub(crate) fn rounded(value: f64) -> f64 {
     (value * 100.0).round() / 100.0
 }
 

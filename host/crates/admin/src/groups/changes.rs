@@ -18,7 +18,7 @@ const LOOKS_MAX: u32 = 100;
 
 /// A membership operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum MembershipOperation {
+pub(crate) enum MembershipOperation {
     /// Add a replica on a host.
     Add,
     /// Remove a host's replica.
@@ -27,7 +27,7 @@ pub enum MembershipOperation {
 
 /// The host to add or remove.
 #[derive(Debug, Deserialize, Serialize)]
-pub struct Target {
+pub(crate) struct Target {
     host: HostName,
 }
 
@@ -36,7 +36,7 @@ pub struct Target {
 /// # Errors
 /// - [`AdminError::NotFound`]: the service is unknown.
 /// - [`AdminError::Refused`]: the change failed.
-pub async fn anywhere(
+pub(crate) async fn anywhere(
     admin: &Admin,
     service: &str,
     verb: MembershipOperation,
@@ -77,7 +77,7 @@ pub async fn anywhere(
 ///
 /// # Errors
 /// See [`anywhere`].
-pub async fn here(
+pub(crate) async fn here(
     admin: &Admin,
     service: &str,
     verb: MembershipOperation,

@@ -160,7 +160,7 @@ pub async fn keep(admin: &Admin, service: &str) -> Result<Value, AdminError> {
 ///
 /// # Errors
 /// See [`keep`].
-pub async fn keep_here(admin: &Admin, service: &str) -> Result<Value, AdminError> {
+pub(crate) async fn keep_here(admin: &Admin, service: &str) -> Result<Value, AdminError> {
     replicated(admin, service)?;
     let group = group_here(admin, service)?;
     let read = timeout(admin.os.clock.as_ref(), BACKUP_TIMEOUT, group.read()).await;

@@ -11,7 +11,7 @@ use std::time::Duration;
 const WITHIN: Duration = Duration::from_millis(500);
 
 /// Writes each replica's own metrics.
-pub fn replicas(page: &mut Page, groups: &[ReplicaStatus]) {
+pub(super) fn replicas(page: &mut Page, groups: &[ReplicaStatus]) {
     type Table<'a> = &'a [(&'a str, &'a str, fn(&ReplicaStatus) -> u64)];
     let table: Table = &[
         (
@@ -72,7 +72,7 @@ pub fn replicas(page: &mut Page, groups: &[ReplicaStatus]) {
 }
 
 /// Writes the replication lag of the other replicas in each group that this host leads.
-pub async fn lags(page: &mut Page, admin: &Admin) {
+pub(crate) async fn lags(page: &mut Page, admin: &Admin) {
     let clock = admin.os.clock.as_ref();
     let until = clock.monotonic().saturating_add(WITHIN);
     let mut known = Vec::new();

@@ -10,11 +10,11 @@ const PREFIX: &str = "bookshop_guest_";
 const HELP: &str = "Recorded by the code of services.";
 
 /// A service's name, its metrics, and the log that receives its metric errors.
-pub type Service<'a> = (&'a str, &'a Metrics, &'a ServiceLog);
+pub(super) type Service<'a> = (&'a str, &'a Metrics, &'a ServiceLog);
 
 /// Writes the metrics of all services. Metrics with the same name form one family, so they must
 /// have the same kind as in the first service that uses the name.
-pub fn own<'a>(page: &mut Page, services: impl Iterator<Item = Service<'a>>) {
+pub(super) fn own<'a>(page: &mut Page, services: impl Iterator<Item = Service<'a>>) {
     let mut families = BTreeMap::<String, (Kind, Vec<(&str, MetricSnapshot)>)>::new();
     for (service, metrics, log) in services {
         for metric in metrics.snapshot() {

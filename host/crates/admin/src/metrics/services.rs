@@ -11,7 +11,7 @@ use std::time::Duration;
 type Table<'a, T> = &'a [(&'a str, &'a str, fn(&T) -> u64)];
 
 /// Writes the rate, errors and duration of calls executed on this host, by service.
-pub fn results(page: &mut Page, services: &[ServiceStatus]) {
+pub(super) fn results(page: &mut Page, services: &[ServiceStatus]) {
     let here = || services.iter().filter(|it| it.state != "elsewhere");
     let mut up = page.gauge(
         "bookshop_service_up",
@@ -48,7 +48,7 @@ pub fn results(page: &mut Page, services: &[ServiceStatus]) {
 
 /// Writes the same metrics for calls that originated on this host, by caller and callee. Durations
 /// include the transit to other hosts.
-pub fn links(page: &mut Page, links: &[Calls]) {
+pub(super) fn links(page: &mut Page, links: &[Calls]) {
     let labels = |link: &'_ Calls| [("caller", link.from.clone()), ("service", link.to.clone())];
     let labels: Vec<_> = links.iter().map(labels).collect();
     let figures: Vec<_> = labels
@@ -102,7 +102,7 @@ fn calls<const N: usize>(
 }
 
 /// Writes the services' current resource usage and the cumulative cost of their calls.
-pub fn costs(page: &mut Page, services: &[ServiceStatus]) {
+pub(super) fn costs(page: &mut Page, services: &[ServiceStatus]) {
     let here: Vec<_> = services
         .iter()
         .filter(|it| it.state != "elsewhere")
@@ -184,7 +184,7 @@ pub fn costs(page: &mut Page, services: &[ServiceStatus]) {
 }
 
 /// Writes metrics for wasmtime's instance pool, which all services share.
-pub fn pool(page: &mut Page, admin: &Admin) {
+pub(super) fn pool(page: &mut Page, admin: &Admin) {
     let version = admin.services.iter().find_map(|slot| slot.running());
     // There is no pool if the kernel refused to reserve the address space.
     let Some(pool) = version.and_then(|it| it.pre.engine().pooling_allocator_metrics()) else {

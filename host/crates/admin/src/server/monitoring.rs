@@ -31,7 +31,7 @@ const CONNECTION_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Serves the port, if configured, until the task is dropped. If the port cannot be opened, the
 /// host logs the error and keeps running.
-pub fn start(admin: &Arc<Admin>) -> Option<Task<()>> {
+pub(super) fn start(admin: &Arc<Admin>) -> Option<Task<()>> {
     let address = process::variable(VARIABLE).filter(|address| !address.is_empty())?;
     let parsed = address.parse::<SocketAddr>();
     let parsed = parsed.map_err(|_| io::Error::other("expected IP:PORT, for example 0.0.0.0:9100"));

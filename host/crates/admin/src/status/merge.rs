@@ -6,7 +6,7 @@ use serde_json::json;
 use std::collections::BTreeMap;
 
 /// Returns one entry per service, in cluster file order.
-pub fn services(parts: &[HostStatusReport]) -> Vec<serde_json::Value> {
+pub(super) fn services(parts: &[HostStatusReport]) -> Vec<serde_json::Value> {
     // Every host lists all services in configuration order.
     let mut order = Vec::new();
     let mut by_name: BTreeMap<&str, Vec<(&str, &ServiceStatus)>> = BTreeMap::new();

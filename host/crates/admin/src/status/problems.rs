@@ -117,7 +117,7 @@ impl ClusterSnapshot<'_> {
 }
 
 /// Returns the cluster's problems, given the reports from the hosts that responded.
-pub async fn of(admin: &Admin, parts: Vec<&HostStatusReport>) -> Vec<Problem> {
+pub(crate) async fn of(admin: &Admin, parts: Vec<&HostStatusReport>) -> Vec<Problem> {
     let dead = queue::dead(admin).await;
     let config = &admin.config;
     let hosts = config.hosts.iter().map(|host| {

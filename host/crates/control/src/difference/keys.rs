@@ -10,26 +10,26 @@ use bookshop_runtime::short_digest;
 use std::fmt::Display;
 
 /// Pseudo-key for the component's digest, which is not in the cluster file.
-pub const COMPONENT: &str = "component";
+pub(super) const COMPONENT: &str = "component";
 
 /// The key for a service's hosts.
-pub const HOSTS: &str = "hosts";
+pub(super) const HOSTS: &str = "hosts";
 
 /// The key for a service's replica count.
-pub const REPLICAS: &str = "replicated.replicas";
+pub(super) const REPLICAS: &str = "replicated.replicas";
 
 /// Prefix of the keys in `config`, whose values may be secrets.
-pub const CONFIG: &str = "config.";
+pub(super) const CONFIG: &str = "config.";
 /// Prefix of the keys in `env`, whose values may be secrets.
-pub const ENV: &str = "env.";
+pub(crate) const ENV: &str = "env.";
 const POSTGRES: &str = "postgres.";
 
 /// Placeholder for a value that may be a secret, which readers of changes and history do not need.
-pub const HIDDEN: &str = "(hidden)";
+pub(crate) const HIDDEN: &str = "(hidden)";
 
 /// Returns a value for display. Literal `config` and `env` values are hidden. References to
 /// secrets, written in braces, are shown.
-pub fn shown(key: &str, value: String) -> String {
+pub(super) fn shown(key: &str, value: String) -> String {
     let may_be_secret = key.starts_with(CONFIG) || key.starts_with(ENV);
     match may_be_secret && value.starts_with('"') {
         true => HIDDEN.to_owned(),
@@ -45,7 +45,7 @@ fn key(name: impl Into<String>, value: impl Display) -> (String, String) {
 }
 
 /// Joins host names with commas.
-pub fn names(hosts: &[HostName]) -> String {
+pub(super) fn names(hosts: &[HostName]) -> String {
     list(hosts)
 }
 
@@ -55,7 +55,7 @@ fn list<T: Display>(items: &[T]) -> String {
 }
 
 /// `[cluster]`.
-pub fn cluster(config: &Config) -> Keys {
+pub(super) fn cluster(config: &Config) -> Keys {
     let cluster = &config.cluster;
     vec![
         key("name", &cluster.name),
@@ -88,7 +88,7 @@ pub fn cluster(config: &Config) -> Keys {
 }
 
 /// `[telemetry]`.
-pub fn telemetry(config: &Config) -> Keys {
+pub(super) fn telemetry(config: &Config) -> Keys {
     let telemetry = &config.telemetry;
     let mut keys = vec![
         key("traces-per-second", telemetry.traces_per_second),
@@ -99,12 +99,12 @@ pub fn telemetry(config: &Config) -> Keys {
 }
 
 /// `[chaos]`.
-pub fn chaos(config: &Config) -> Keys {
+pub(super) fn chaos(config: &Config) -> Keys {
     vec![key("enabled", config.chaos.enabled)]
 }
 
 /// `[[host]]`.
-pub fn host(host: &Host) -> Keys {
+pub(super) fn host(host: &Host) -> Keys {
     vec![
         key("http", host.http),
         key("peer", host.reached_at()),
@@ -114,7 +114,7 @@ pub fn host(host: &Host) -> Keys {
 }
 
 /// `[service.NAME]`.
-pub fn service(side: Side<'_>, service: &ServiceConfig) -> Keys {
+pub(super) fn service(side: Side<'_>, service: &ServiceConfig) -> Keys {
     let mut keys = Vec::new();
     // A built-in component changes with the host binary, not with the cluster file.
     if !side.config.is_builtin(service) {

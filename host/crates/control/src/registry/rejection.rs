@@ -12,7 +12,7 @@ pub(super) enum JsonResult<T, E> {
 }
 
 impl<T, E> JsonResult<T, E> {
-    pub fn into_result<F: From<E>>(self) -> Result<T, F> {
+    pub(crate) fn into_result<F: From<E>>(self) -> Result<T, F> {
         match self {
             Self::Ok(value) => Ok(value),
             Self::Err(error) => Err(error.into()),

@@ -105,7 +105,7 @@ impl OpenedStorage {
 
 impl Files<'_> {
     /// Returns whether both directories are empty.
-    pub fn are_missing(&self) -> Result<bool, RecoveryError> {
+    pub(crate) fn are_missing(&self) -> Result<bool, RecoveryError> {
         for folder in [&self.log, &self.state] {
             let files = self
                 .blocks

@@ -14,7 +14,7 @@ pub(super) struct Handover {
 }
 
 impl Handover {
-    pub fn new(to: HostName, now: Duration, reply: Reply<()>) -> Self {
+    pub(super) fn new(to: HostName, now: Duration, reply: Reply<()>) -> Self {
         let deadline = now + HANDOVER_TIME;
         Self {
             to,
@@ -25,7 +25,7 @@ impl Handover {
 
     /// Responds to the caller if the transfer is complete or has timed out. Otherwise returns
     /// `self`.
-    pub fn advance(self, leader: Option<&HostName>, now: Duration) -> Option<Self> {
+    pub(super) fn advance(self, leader: Option<&HostName>, now: Duration) -> Option<Self> {
         let outcome = if leader == Some(&self.to) {
             Ok(())
         } else if now >= self.deadline {

@@ -28,7 +28,7 @@ pub(super) struct IncomingSnapshot {
 }
 
 impl IncomingSnapshot {
-    pub fn new() -> Self {
+    pub(super) fn new() -> Self {
         let (sender, inbox) = mpsc::unbounded_channel();
         Self {
             fetching: None,
@@ -42,7 +42,7 @@ impl IncomingSnapshot {
     }
 
     /// Starts a fetch, replacing any fetch in progress.
-    pub fn fetch(&mut self, fetch: Fetch) {
+    pub(super) fn fetch(&mut self, fetch: Fetch) {
         let sender = self.sender.clone();
         self.fetching = Some(task::spawn(async move {
             // The replica's task may have ended.
@@ -51,23 +51,23 @@ impl IncomingSnapshot {
     }
 
     /// Waits for a fetch to finish. Cancel-safe.
-    pub async fn fetched(&mut self) -> StagedSnapshot {
+    pub(super) async fn fetched(&mut self) -> StagedSnapshot {
         let staged = self.inbox.recv().await.expect("self holds a sender");
         self.fetching = None;
         staged
     }
 
-    pub fn note_failure(&mut self, index: u64) {
+    pub(crate) fn note_failure(&mut self, index: u64) {
         self.failures = self.failures.saturating_add(1);
         self.failed_index = index;
     }
 
-    pub fn forget_failures(&mut self) {
+    pub(crate) fn forget_failures(&mut self) {
         (self.failures, self.failed_index) = (0, 0);
     }
 
     /// Returns the backoff before the next fetch.
-    pub fn pause(&self) -> Duration {
+    pub(super) fn pause(&self) -> Duration {
         match self.failures.checked_sub(1) {
             None => Duration::ZERO,
             Some(more) => FETCH_PAUSE_MAX.min(FETCH_PAUSE_MIN * (1 << more.min(10))),
@@ -76,26 +76,26 @@ impl IncomingSnapshot {
 
     /// Returns whether no snapshot is pending and a replica at `applied` has caught up with the
     /// last failed fetch.
-    pub fn is_needless(&self, applied: u64) -> bool {
+    pub(crate) fn is_needless(&self, applied: u64) -> bool {
         self.fetching.is_none() && self.staged.is_none() && applied >= self.failed_index
     }
 
-    pub fn stage(&mut self, at: Position, staging: Staging) {
+    pub(super) fn stage(&mut self, at: Position, staging: Staging) {
         self.staged = Some((at, staging));
     }
 
     /// Restages a snapshot that could not be installed `now`.
-    pub fn postpone(&mut self, at: Position, staging: Staging, now: Duration) {
+    pub(crate) fn postpone(&mut self, at: Position, staging: Staging, now: Duration) {
         self.stage(at, staging);
         self.install_not_before = now + INSTALL_PAUSE;
     }
 
-    pub fn staged(&self) -> Option<&Staging> {
+    pub(super) fn staged(&self) -> Option<&Staging> {
         self.staged.as_ref().map(|(_, staging)| staging)
     }
 
     /// Takes the staged snapshot if it is due for installation.
-    pub fn take_due(&mut self, now: Duration) -> Option<(Position, Staging)> {
+    pub(crate) fn take_due(&mut self, now: Duration) -> Option<(Position, Staging)> {
         self.staged.take_if(|_| now >= self.install_not_before)
     }
 }

@@ -23,7 +23,7 @@ pub(super) struct Queue(VecDeque<QueuedCommand>);
 impl Queue {
     /// Returns how long the oldest command has waited. Commands for which `is_open` is false have
     /// already received a response without running.
-    pub fn delay(&mut self, now: Duration, is_open: impl Fn(CommandId) -> bool) -> Duration {
+    pub(super) fn delay(&mut self, now: Duration, is_open: impl Fn(CommandId) -> bool) -> Duration {
         while self.0.pop_front_if(|queued| !is_open(queued.id)).is_some() {}
         let oldest = self.0.front();
         oldest.map_or(Duration::ZERO, |queued| now.saturating_sub(queued.arrived))
@@ -31,7 +31,7 @@ impl Queue {
 
     /// Adds a command, unless the queue's `delay` exceeds half of its remaining time. Returns
     /// whether it was added.
-    pub fn enter(
+    pub(super) fn enter(
         &mut self,
         id: CommandId,
         now: Duration,
@@ -52,14 +52,14 @@ impl Queue {
 
     /// Dequeues `id` and all older commands, which have had their turn. Returns its waiting time if
     /// it is too late to start.
-    pub fn begin(&mut self, id: CommandId, now: Duration) -> Option<Duration> {
+    pub(super) fn begin(&mut self, id: CommandId, now: Duration) -> Option<Duration> {
         while self.0.pop_front_if(|queued| queued.id < id).is_some() {}
         let queued = self.0.pop_front_if(|queued| queued.id == id)?;
         (now > queued.late_at).then(|| now.saturating_sub(queued.arrived))
     }
 
     /// Removes the commands that are too late to start, and returns them with their waiting times.
-    pub fn take_late(&mut self, now: Duration) -> Vec<(CommandId, Duration)> {
+    pub(crate) fn take_late(&mut self, now: Duration) -> Vec<(CommandId, Duration)> {
         let mut late = Vec::new();
         self.0.retain(|queued| {
             let is_late = now > queued.late_at;

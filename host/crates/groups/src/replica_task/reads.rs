@@ -15,7 +15,7 @@ pub(super) struct PendingReads {
 
 impl PendingReads {
     /// Registers `readers` and returns the number of their request.
-    pub fn add(&mut self, readers: Vec<Reader>) -> u64 {
+    pub(super) fn add(&mut self, readers: Vec<Reader>) -> u64 {
         let number = self.next_number;
         self.next_number += 1;
         self.readers.insert(number, readers);
@@ -23,23 +23,23 @@ impl PendingReads {
     }
 
     /// Releases the readers of a request, because the published state is recent enough.
-    pub fn release(&mut self, number: u64) {
+    pub(super) fn release(&mut self, number: u64) {
         for reader in self.readers.remove(&number).into_iter().flatten() {
             // The caller may be gone.
             let _ = reader.send(());
         }
     }
 
-    pub fn fail(&mut self, number: u64) {
+    pub(super) fn fail(&mut self, number: u64) {
         self.failed.push(number);
     }
 
-    pub fn has_failed(&self) -> bool {
+    pub(super) fn has_failed(&self) -> bool {
         !self.failed.is_empty()
     }
 
     /// Returns the failed requests that still have a waiting reader, and drops the others.
-    pub fn take_retries(&mut self) -> Vec<u64> {
+    pub(crate) fn take_retries(&mut self) -> Vec<u64> {
         let mut retries = Vec::new();
         for number in self.failed.drain(..) {
             let mut readers = self.readers.remove(&number).unwrap_or_default();

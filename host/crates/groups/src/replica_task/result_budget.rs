@@ -22,7 +22,7 @@ pub(super) struct ResultBudget {
 impl ResultBudget {
     /// Reserves space for a result. Returns the amount to release later, or `None` if the result
     /// does not fit.
-    pub fn take(&mut self, results: &[Val]) -> Option<usize> {
+    pub(super) fn take(&mut self, results: &[Val]) -> Option<usize> {
         let bytes = values_bytes(results).saturating_mul(VALUE_BYTES_PER_BYTE);
         let bytes = bytes.saturating_add(COMMAND_BYTES);
         let taken = self.taken.checked_add(bytes);
@@ -31,7 +31,7 @@ impl ResultBudget {
     }
 
     /// Releases reserved space.
-    pub fn give(&mut self, bytes: usize) {
+    pub(super) fn give(&mut self, bytes: usize) {
         self.taken = self.taken.saturating_sub(bytes);
     }
 }

@@ -15,7 +15,7 @@ const ROOM_BYTES: usize = 512 << 20;
 const RETRY_AFTER: Duration = Duration::from_millis(100);
 
 /// The memory budget for bodies being read.
-pub struct BodyBudget {
+pub(super) struct BodyBudget {
     free: AtomicUsize,
 }
 
@@ -28,7 +28,7 @@ impl Default for BodyBudget {
 }
 
 /// A complete body, which holds its share of the budget until dropped.
-pub struct BufferedBody<'a> {
+pub(super) struct BufferedBody<'a> {
     bytes: Vec<u8>,
     first: Bytes,
     taken: BodyReservation<'a>,
@@ -78,7 +78,7 @@ impl Deref for BufferedBody<'_> {
 /// - [`ApiError::TooLarge`], before anything is read if the request declares its length.
 /// - [`CallError::Overloaded`] if the budget is exhausted.
 /// - [`ApiError::Malformed`] if the client aborted the request.
-pub async fn read<'a, B>(
+pub(super) async fn read<'a, B>(
     mut body: B,
     limit: usize,
     room: &'a BodyBudget,

@@ -7,7 +7,7 @@ use bookshop_values::codec::MessageType;
 use serde_json::{Value, json};
 
 /// Describes the endpoint, for a user who opens its address.
-pub fn about(config: &Config, host: &HostName) -> Value {
+pub(super) fn about(config: &Config, host: &HostName) -> Value {
     json!({
         "program": "bookshop-host",
         "version": env!("CARGO_PKG_VERSION"),
@@ -22,7 +22,7 @@ pub fn about(config: &Config, host: &HostName) -> Value {
 }
 
 /// Lists every function that external clients may call, by service in configuration order.
-pub fn functions(services: &Services) -> Value {
+pub(super) fn functions(services: &Services) -> Value {
     let mut functions = Vec::new();
     let callable = |slot: &&Slot| {
         let (name, callers) = (&slot.service.name, &slot.service.config.callers);
@@ -43,7 +43,7 @@ pub fn functions(services: &Services) -> Value {
 }
 
 /// Describes one function and its types.
-pub fn types(found: &ResolvedFunction<'_>) -> Value {
+pub(super) fn types(found: &ResolvedFunction<'_>) -> Value {
     let function = &found.function;
     json!({
         "service": &*found.slot.service.name,
@@ -62,7 +62,7 @@ fn message(ty: &MessageType) -> Value {
 
 /// Formats the function as a WIT declaration. Types are shown structurally, because compiled code
 /// no longer has their names.
-pub fn signature(function: &FunctionType) -> String {
+pub(super) fn signature(function: &FunctionType) -> String {
     let parameters: Vec<String> = function
         .types
         .arguments

@@ -37,7 +37,7 @@ const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 /// The encoding of arguments.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum BodyEncoding {
+pub(super) enum BodyEncoding {
     /// Values as JSON.
     Json,
     /// WAVE strings in JSON.
@@ -49,7 +49,7 @@ pub enum BodyEncoding {
 impl BodyEncoding {
     /// Returns the encoding of a request. Unknown types are treated as JSON, because `curl -d`
     /// labels everything as a web form.
-    pub fn of(headers: &HeaderMap) -> Self {
+    pub(super) fn of(headers: &HeaderMap) -> Self {
         let media = headers
             .get(header::CONTENT_TYPE)
             .and_then(|value| value.to_str().ok())
@@ -66,7 +66,7 @@ impl BodyEncoding {
     }
 
     /// Returns the maximum encoded size of arguments that measure `arguments_bytes_max`.
-    pub fn body_bytes_max(self, arguments_bytes_max: u64) -> usize {
+    pub(crate) fn body_bytes_max(self, arguments_bytes_max: u64) -> usize {
         let bytes = usize::try_from(arguments_bytes_max).unwrap_or(usize::MAX);
         match self {
             Self::Json | Self::Wave => bytes.saturating_mul(TEXT_BYTES_PER_BYTE),
@@ -80,7 +80,7 @@ impl BodyEncoding {
     /// [`ApiError::Malformed`] with the position, or
     /// [`CallError::Incompatible`](bookshop_call::call_error::CallError::Incompatible) with the
     /// parameter and its type.
-    pub fn arguments(
+    pub(super) fn arguments(
         self,
         found: &ResolvedFunction<'_>,
         headers: &HeaderMap,
@@ -98,7 +98,7 @@ impl BodyEncoding {
     ///
     /// # Errors
     /// The results cannot be represented in this encoding.
-    pub fn response(
+    pub(super) fn response(
         self,
         found: &ResolvedFunction<'_>,
         results: &[Val],
@@ -112,7 +112,7 @@ impl BodyEncoding {
 }
 
 /// Builds a 200 response with a JSON body.
-pub fn json_response(value: &impl Serialize) -> Response<Full<Bytes>> {
+pub(crate) fn json_response(value: &impl Serialize) -> Response<Full<Bytes>> {
     let text = serde_json::to_vec(value).expect("JSON keys are strings, and nothing else can fail");
     let mut response = Response::new(Full::new(Bytes::from(text)));
     response.headers_mut().insert(

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 /// A failed request. Every variant except [`ApiError::Call`] concerns the request itself, and means
 /// that nothing was called.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum ApiError {
+pub(super) enum ApiError {
     /// The request cannot be parsed: 400.
     #[error("{0}")]
     Malformed(String),
@@ -50,7 +50,7 @@ pub enum ApiError {
 impl ApiError {
     /// Returns the response status.
     #[must_use]
-    pub fn status(&self) -> StatusCode {
+    pub(super) fn status(&self) -> StatusCode {
         match self {
             Self::Malformed(_) | Self::Ambiguous(_) => StatusCode::BAD_REQUEST,
             Self::Origin(_) => StatusCode::FORBIDDEN,
@@ -63,7 +63,7 @@ impl ApiError {
 
     /// Returns `{"code": …, "message": …}`, plus any fields specific to the error.
     #[must_use]
-    pub fn to_json(&self) -> Value {
+    pub(super) fn to_json(&self) -> Value {
         let code = match self {
             Self::Malformed(_) => "malformed",
             Self::Ambiguous(_) => "ambiguous",
@@ -78,7 +78,7 @@ impl ApiError {
 
     /// Builds the response, which is the same for all argument encodings.
     #[must_use]
-    pub fn response(&self) -> Response<Full<Bytes>> {
+    pub(super) fn response(&self) -> Response<Full<Bytes>> {
         let body = json!({ "error": self.to_json() }).to_string();
         let mut response = Response::new(Full::new(Bytes::from(body)));
         *response.status_mut() = self.status();

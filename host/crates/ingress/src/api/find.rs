@@ -7,7 +7,7 @@ use bookshop_types::interface;
 use std::sync::Arc;
 
 /// A callable function.
-pub struct ResolvedFunction<'a> {
+pub(super) struct ResolvedFunction<'a> {
     /// The function's service.
     pub slot: &'a Slot,
     /// The function's name and type.
@@ -16,7 +16,7 @@ pub struct ResolvedFunction<'a> {
 
 impl ResolvedFunction<'_> {
     /// Builds the error for an incorrect use of the function.
-    pub fn incompatible(&self, message: String) -> ApiError {
+    pub(super) fn incompatible(&self, message: String) -> ApiError {
         CallError::Incompatible {
             service: self.slot.service.name.to_string(),
             message,
@@ -31,7 +31,7 @@ impl ResolvedFunction<'_> {
 /// # Errors
 /// [`CallError::NotFound`] with the available alternatives, [`CallError::Unavailable`] if the
 /// service could not be loaded, or [`ApiError::Ambiguous`] with the names to choose from.
-pub fn find<'a>(
+pub(super) fn find<'a>(
     services: &'a Services,
     target: &str,
     function: &str,

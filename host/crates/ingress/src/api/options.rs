@@ -9,7 +9,7 @@ use std::time::Duration;
 
 /// The parsed options of a call.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Options {
+pub(super) struct Options {
     /// The call's timeout, capped by the service's own limit.
     pub timeout: Option<Duration>,
     /// Calls with equal keys have one effect.
@@ -25,7 +25,7 @@ impl Options {
     /// [`ApiError::Malformed`] for a non-numeric timeout, a key that is too long to store, or an
     /// unknown consistency level. Ignoring any of them would silently drop a guarantee that the
     /// caller expects.
-    pub fn read(headers: &HeaderMap) -> Result<Self, ApiError> {
+    pub(super) fn read(headers: &HeaderMap) -> Result<Self, ApiError> {
         let mut options = Self::default();
         if let Some(value) = headers.get(TIMEOUT_HEADER) {
             let number = value.to_str().ok().and_then(|text| text.parse().ok());

@@ -7,7 +7,7 @@ const SHOWN_CHARACTERS_MAX: usize = 100;
 
 /// A path, with its names decoded.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Path {
+pub(super) enum Path {
     /// `/`
     About,
     /// `/functions`
@@ -34,7 +34,7 @@ impl Path {
     ///
     /// # Errors
     /// [`ApiError::NoSuchPath`], or [`ApiError::Malformed`] for invalid percent-encoding.
-    pub fn parse(path: &str) -> Result<Self, ApiError> {
+    pub(super) fn parse(path: &str) -> Result<Self, ApiError> {
         let unknown = || ApiError::NoSuchPath {
             path: path.chars().take(SHOWN_CHARACTERS_MAX).collect(),
         };

@@ -19,14 +19,14 @@ const STALL_MAX: Duration = Duration::from_secs(30);
 
 /// Counts the in-flight requests on a connection.
 #[derive(Clone, Default)]
-pub struct InFlightCount(Arc<AtomicUsize>);
+pub(super) struct InFlightCount(Arc<AtomicUsize>);
 
 /// Marks one request as in flight until dropped.
-pub struct InFlightRequest(Arc<AtomicUsize>);
+pub(super) struct InFlightRequest(Arc<AtomicUsize>);
 
 impl InFlightCount {
     /// Registers a new request.
-    pub fn begin(&self) -> InFlightRequest {
+    pub(super) fn begin(&self) -> InFlightRequest {
         self.0.fetch_add(1, Ordering::Relaxed);
         InFlightRequest(Arc::clone(&self.0))
     }
@@ -43,7 +43,7 @@ impl Drop for InFlightRequest {
 }
 
 /// A stream that fails with `TimedOut` when its client is idle or stalled for too long.
-pub struct TimeoutStream<S> {
+pub(super) struct TimeoutStream<S> {
     stream: S,
     clock: Arc<dyn Clock>,
     under_way: InFlightCount,
@@ -56,7 +56,7 @@ pub struct TimeoutStream<S> {
 
 impl<S> TimeoutStream<S> {
     /// Wraps `stream`.
-    pub fn new(stream: S, clock: Arc<dyn Clock>, under_way: InFlightCount) -> Self {
+    pub(super) fn new(stream: S, clock: Arc<dyn Clock>, under_way: InFlightCount) -> Self {
         let heard = clock.monotonic();
         let silence = clock.sleep_until(heard.saturating_add(SILENCE_MAX));
         Self {

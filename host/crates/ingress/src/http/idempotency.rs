@@ -15,11 +15,11 @@ const CREDENTIAL_HEADERS: [&str; 3] = ["authorization", "cookie", "x-api-key"];
 /// the request's effects.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("send one Idempotency-Key header with 1 to {IDEMPOTENCY_KEY_BYTES_MAX} bytes, or none")]
-pub struct BadKey;
+pub(super) struct BadKey;
 
 /// Generates a new key for each request that carries one. The handler decides what the client's key
 /// means. This key only lets hosts retry the handler's calls.
-pub fn random(headers: &HeaderMap, entropy: &dyn Entropy) -> Option<Arc<str>> {
+pub(super) fn random(headers: &HeaderMap, entropy: &dyn Entropy) -> Option<Arc<str>> {
     let key = headers.get(HEADER)?;
     (key.len() <= IDEMPOTENCY_KEY_BYTES_MAX).then(|| {
         let mut random = [0; 16];
@@ -30,7 +30,7 @@ pub fn random(headers: &HeaderMap, entropy: &dyn Entropy) -> Option<Arc<str>> {
 
 /// Derives a key that is the same on every host for requests with the same key, method, target and
 /// credentials.
-pub fn derived<B>(request: &Request<B>) -> Result<Option<Arc<str>>, BadKey> {
+pub(crate) fn derived<B>(request: &Request<B>) -> Result<Option<Arc<str>>, BadKey> {
     let mut keys = request.headers().get_all(HEADER).iter();
     let Some(key) = keys.next() else {
         return Ok(None);

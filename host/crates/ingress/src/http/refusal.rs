@@ -62,7 +62,7 @@ pub fn internal(trace_id: u128) -> Response<Body> {
 
 /// Builds the response to a request that did not arrive completely in time.
 #[must_use]
-pub fn timed_out() -> Response<Body> {
+pub(crate) fn timed_out() -> Response<Body> {
     failure(
         StatusCode::REQUEST_TIMEOUT,
         "REQUEST_TIMEOUT",

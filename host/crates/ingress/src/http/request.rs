@@ -21,7 +21,7 @@ const FIRST_BYTES: usize = 64 << 10;
 
 /// The reason a request could not be read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ReadError {
+pub(super) enum ReadError {
     /// The rest did not arrive in time.
     Late,
     /// The client aborted the request.
@@ -29,7 +29,7 @@ pub enum ReadError {
 }
 
 /// A body whose first bytes have been read.
-pub enum PrefetchedBody {
+pub(super) enum PrefetchedBody {
     /// The complete body.
     Whole(Body),
     /// A body with more data to come.
@@ -37,7 +37,7 @@ pub enum PrefetchedBody {
 }
 
 /// A body that is still arriving.
-pub struct StreamingBody {
+pub(super) struct StreamingBody {
     first: Option<Bytes>,
     rest: Incoming,
     course: ConnectionState,
@@ -49,7 +49,7 @@ pub struct StreamingBody {
 ///
 /// # Errors
 /// See [`ReadError`].
-pub async fn begin(
+pub(super) async fn begin(
     mut body: Incoming,
     headers: &HeaderMap,
     course: &ConnectionState,
@@ -146,7 +146,7 @@ fn joined(first: Bytes, all: BytesMut) -> Bytes {
 impl StreamingBody {
     /// Holds `upload` until the body ends.
     #[must_use]
-    pub fn counted(mut self, upload: Upload) -> Self {
+    pub(super) fn counted(mut self, upload: Upload) -> Self {
         self.upload = Some(upload);
         self
     }

@@ -32,7 +32,7 @@ const DROPPED_BYTES: usize = 16 << 10;
 
 /// The HTTP-level state of a connection, which its bytes alone do not reveal.
 #[derive(Clone)]
-pub struct ConnectionState(Arc<Mutex<State>>);
+pub(super) struct ConnectionState(Arc<Mutex<State>>);
 
 struct State {
     /// Number of requests started.
@@ -59,7 +59,7 @@ enum Request {
 impl ConnectionState {
     /// Creates the state of a new connection, with `stall` as the write timeout.
     #[must_use]
-    pub fn new(now: Duration, stall: Duration) -> Self {
+    pub(super) fn new(now: Duration, stall: Duration) -> Self {
         Self(Arc::new(Mutex::new(State {
             requests: 0,
             request: Request::None,
@@ -74,7 +74,7 @@ impl ConnectionState {
     }
 
     /// Records the start of a request.
-    pub fn begins(&self, has_body: bool) {
+    pub(super) fn begins(&self, has_body: bool) {
         let mut state = self.lock();
         state.requests += 1;
         state.is_cut = false;
@@ -85,13 +85,13 @@ impl ConnectionState {
     }
 
     /// Sets the write timeout for the current request.
-    pub fn set_stall(&self, stall: Duration) {
+    pub(crate) fn set_stall(&self, stall: Duration) {
         self.lock().stall = stall;
     }
 
     /// Records that reading has finished, because the request is complete or the rest is not
     /// needed.
-    pub fn is_read(&self, is_whole: bool) {
+    pub(super) fn is_read(&self, is_whole: bool) {
         let mut state = self.lock();
         if state.request == Request::Coming {
             state.request = Request::Read;
@@ -101,13 +101,13 @@ impl ConnectionState {
 
     /// Whether the request was read to its end.
     #[must_use]
-    pub fn is_whole(&self) -> bool {
+    pub(super) fn is_whole(&self) -> bool {
         let state = self.lock();
         state.request == Request::Read && !state.is_cut
     }
 
     /// Records that the response has been sent.
-    pub fn ends(&self, now: Duration) {
+    pub(super) fn ends(&self, now: Duration) {
         let mut state = self.lock();
         state.is_cut |= state.request == Request::Coming;
         state.request = Request::None;
@@ -116,7 +116,7 @@ impl ConnectionState {
 }
 
 /// A client stream with timeouts and lingering close.
-pub struct Stream<S> {
+pub(super) struct Stream<S> {
     stream: S,
     clock: Arc<dyn Clock>,
     course: ConnectionState,
@@ -133,7 +133,7 @@ pub struct Stream<S> {
 
 impl<S> Stream<S> {
     /// Wraps `stream`, whose client may be idle for `idle_max` between requests.
-    pub fn new(
+    pub(super) fn new(
         stream: S,
         clock: Arc<dyn Clock>,
         course: ConnectionState,

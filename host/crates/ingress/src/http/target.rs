@@ -8,7 +8,7 @@ use http::{HeaderMap, HeaderName, HeaderValue, Request, Version, header};
 
 /// The reason a request is rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum TargetError {
+pub(super) enum TargetError {
     /// HTTP/1.1 requires a `Host` header.
     #[error("the request has no Host header")]
     Missing,
@@ -28,7 +28,7 @@ const UNNAMED: HeaderValue = HeaderValue::from_static("localhost");
 ///
 /// # Errors
 /// See [`TargetError`].
-pub fn settle<B>(request: &mut Request<B>) -> Result<(), TargetError> {
+pub(super) fn settle<B>(request: &mut Request<B>) -> Result<(), TargetError> {
     let is_old = request.version() < Version::HTTP_11;
     let mut hosts = request.headers().get_all(header::HOST).iter();
     let host = match (hosts.next(), hosts.next()) {
@@ -55,7 +55,7 @@ pub fn settle<B>(request: &mut Request<B>) -> Result<(), TargetError> {
 
 /// Returns the size of the request line and headers as received, ignoring optional whitespace.
 #[must_use]
-pub fn head_bytes<B>(request: &Request<B>) -> usize {
+pub(crate) fn head_bytes<B>(request: &Request<B>) -> usize {
     let target = request.uri().path_and_query();
     let target = target.map_or(0, |target| target.as_str().len());
     let headers = request.headers().iter();

@@ -17,7 +17,7 @@ const METHODS: [&str; 10] = [
 ];
 
 /// Resource attributes shared by all spans of this host.
-pub struct Resource {
+pub(super) struct Resource {
     /// The cluster.
     pub cluster: String,
     /// The host.
@@ -26,7 +26,11 @@ pub struct Resource {
 
 /// Builds the export request for `spans`.
 #[must_use]
-pub fn request(of: &Resource, settings: &Settings, spans: &[Span]) -> ExportTraceServiceRequest {
+pub(super) fn request(
+    of: &Resource,
+    settings: &Settings,
+    spans: &[Span],
+) -> ExportTraceServiceRequest {
     let mut services = BTreeMap::<&str, Vec<v1::Span>>::new();
     for span in spans {
         services

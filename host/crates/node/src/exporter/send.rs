@@ -26,7 +26,7 @@ const PREFIX_BYTES: usize = 5;
 
 /// The collector accepted the batch, possibly only in part.
 #[derive(Debug, Default)]
-pub struct ExportResponse {
+pub(super) struct ExportResponse {
     /// Number of rejected spans. They must not be resent.
     pub rejected: usize,
     /// The collector's explanation or warning. May be empty.
@@ -35,7 +35,7 @@ pub struct ExportResponse {
 
 /// The collector did not accept the batch. Each variant holds the reason.
 #[derive(Debug)]
-pub enum Failure {
+pub(super) enum Failure {
     /// The batch may be retried, after the delay if the collector specified one.
     Retryable(String, Option<Duration>),
     /// The batch must not be sent again.
@@ -80,7 +80,7 @@ struct Delay {
 ///
 /// # Errors
 /// See [`Failure`].
-pub async fn send(
+pub(super) async fn send(
     client: &Client,
     settings: &Settings,
     message: &Bytes,

@@ -17,14 +17,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The gRPC method that exports traces.
-pub const EXPORT: &str = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
+pub(crate) const EXPORT: &str = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
 /// Default number of spans per request: about a quarter of a megabyte.
 const BATCH_MAX: usize = 1_024;
 const INTERVAL_MS: u64 = 1_000;
 const TIMEOUT_MS: u64 = 10_000;
 
 /// Trace export settings.
-pub struct Settings {
+pub(super) struct Settings {
     /// The collector's name in the log.
     pub name: String,
     /// The request URL.
@@ -61,7 +61,7 @@ type EnvVariable = (String, String);
 impl Settings {
     /// Returns `None` if traces are not exported. `collector`, from the cluster file, takes
     /// precedence over an endpoint in the environment.
-    pub fn read(
+    pub(super) fn read(
         collector: Option<&Collector>,
         variable: &dyn Fn(&str) -> Option<String>,
         warn: &dyn Fn(String),

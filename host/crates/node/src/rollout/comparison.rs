@@ -12,7 +12,7 @@ use std::time::Duration;
 
 /// Completed calls per version in a window: enough that the median does not reflect a single
 /// client.
-pub const CALLS_MIN: u64 = 20;
+pub(super) const CALLS_MIN: u64 = 20;
 /// Consecutive windows in which a version must be slower. Anything shorter is machine noise.
 const SLOW_MIN: u32 = 3;
 /// Multiplier for the latency limit when the other version only ran earlier, because the machine's
@@ -23,7 +23,7 @@ const FAILURES_MIN: u64 = 3;
 
 /// The verdict on a version.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Verdict {
+pub(super) enum Verdict {
     /// The version meets the thresholds, based on the calls so far.
     Good,
     /// The version looks worse for the given reason, but the evidence is insufficient.
@@ -63,7 +63,7 @@ impl WindowLatency {
 
 /// The comparison of a new version with another, from when the new one started receiving calls.
 #[derive(Debug, Default)]
-pub struct Comparison {
+pub(super) struct Comparison {
     /// The other version's statistics before that point.
     before: CallStatsSnapshot,
     /// Statistics of both versions since then. The other version has some only if it still receives
@@ -82,7 +82,7 @@ pub struct Comparison {
 
 impl Comparison {
     /// Starts a comparison against a version with the earlier statistics `before`.
-    pub fn with(before: CallStatsSnapshot) -> Self {
+    pub(super) fn with(before: CallStatsSnapshot) -> Self {
         Self {
             before,
             ..Self::default()
@@ -91,7 +91,7 @@ impl Comparison {
 
     /// Updates the comparison with the new version's cumulative statistics, and with the other
     /// version's if both are running.
-    pub fn look(
+    pub(super) fn look(
         &mut self,
         new: CallStatsSnapshot,
         beside: Option<CallStatsSnapshot>,
@@ -115,7 +115,7 @@ impl Comparison {
 
     /// Returns whether too few calls have completed to estimate latency.
     #[must_use]
-    pub fn is_unknown(&self) -> bool {
+    pub(super) fn is_unknown(&self) -> bool {
         self.windows == 0
     }
 
@@ -131,7 +131,7 @@ impl Comparison {
 
     /// Returns the current verdict. `is_over` means that the extended watch period has ended.
     #[must_use]
-    pub fn verdict(&self, rules: &Swap, is_over: bool) -> Verdict {
+    pub(super) fn verdict(&self, rules: &Swap, is_over: bool) -> Verdict {
         match self.failures(rules) {
             Verdict::Good => self.slowness(is_over),
             failing => failing,

@@ -26,7 +26,7 @@ use std::sync::Arc;
 use tokio::sync::watch;
 
 /// The background tasks of a host.
-pub struct BackgroundTasks {
+pub(super) struct BackgroundTasks {
     /// Serves the admin interface.
     pub administration: Task<()>,
     /// All other tasks.
@@ -34,7 +34,7 @@ pub struct BackgroundTasks {
 }
 
 /// Starts all background tasks.
-pub fn start(
+pub(super) fn start(
     opened: &OpenedHost,
     loaded: &LoadedServices,
     wired: &WiredHost,

@@ -8,7 +8,7 @@ use bookshop_os::network::TcpListener;
 use std::net::SocketAddr;
 
 /// The bound addresses of a host, which is not accepting connections yet.
-pub struct BoundAddresses {
+pub(super) struct BoundAddresses {
     /// The HTTP address.
     pub http: SocketAddr,
     /// The address for other hosts.
@@ -24,7 +24,7 @@ pub struct BoundAddresses {
 }
 
 /// The listening sockets.
-pub struct Sockets {
+pub(super) struct Sockets {
     pub http: TcpListener,
     pub peer: TcpListener,
     pub api: TcpListener,
@@ -36,7 +36,7 @@ impl BoundAddresses {
     ///
     /// # Errors
     /// See [`StartError`].
-    pub fn bind(opened: &OpenedHost) -> Result<(Self, Sockets), StartError> {
+    pub(super) fn bind(opened: &OpenedHost) -> Result<(Self, Sockets), StartError> {
         let OpenedHost { config, os, .. } = opened;
         let host = parts::host(config, opened.host.as_str())?;
         let name = host.name.as_str();

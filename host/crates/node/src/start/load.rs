@@ -14,7 +14,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 /// The loaded services of a host, before any is called.
-pub struct LoadedServices {
+pub(super) struct LoadedServices {
     /// The services.
     pub services: Arc<Services>,
     /// Stops and starts the services.
@@ -35,7 +35,7 @@ impl LoadedServices {
     ///
     /// # Errors
     /// See [`StartError`]. A service that fails to load is not an error.
-    pub async fn load(
+    pub(super) async fn load(
         opened: &OpenedHost,
         bound: &BoundAddresses,
         program: PathBuf,

@@ -16,7 +16,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 /// A host that holds the lock on its directory.
-pub struct OpenedHost {
+pub(super) struct OpenedHost {
     /// The active configuration: the adopted revision, if any, or else the file.
     pub config: Arc<Config>,
     /// The configuration that the host was started with.
@@ -40,7 +40,7 @@ pub struct OpenedHost {
 }
 
 /// Operational state read from the host's directory.
-pub struct OperationalState {
+pub(super) struct OperationalState {
     /// Access control for the admin interface.
     pub door: Authenticator,
     /// The host's adopted revision, or `None` if `control` is disabled.
@@ -52,7 +52,7 @@ impl OpenedHost {
     ///
     /// # Errors
     /// See [`StartError`].
-    pub fn open(
+    pub(super) fn open(
         file: &Arc<Config>,
         name: &str,
         os: &Os,

@@ -38,7 +38,7 @@ use std::thread::JoinHandle;
 use tokio::sync::{mpsc, watch};
 
 /// A host that can make calls but does not accept external ones yet.
-pub struct WiredHost {
+pub(super) struct WiredHost {
     /// State shared by the host's threads.
     pub shared: Shared,
     /// The host's replicas.
@@ -72,7 +72,7 @@ impl WiredHost {
     ///
     /// # Errors
     /// See [`StartError`].
-    pub fn wire(
+    pub(super) fn wire(
         opened: &OpenedHost,
         bound: &BoundAddresses,
         loaded: &LoadedServices,

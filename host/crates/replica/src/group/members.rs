@@ -6,7 +6,7 @@ use bytes::Bytes;
 impl Group {
     /// Whether a membership change is uncommitted.
     #[must_use]
-    pub fn is_changing(&self) -> bool {
+    pub(crate) fn is_changing(&self) -> bool {
         let mut pending = self.pending.iter();
         pending.any(|pending| pending.cause == Cause::Members)
     }
@@ -39,7 +39,7 @@ impl Group {
     }
 
     /// Sets whether this replica is the only voter.
-    pub fn set_alone(&mut self, is_alone: bool) {
+    pub(crate) fn set_alone(&mut self, is_alone: bool) {
         self.is_alone = is_alone;
     }
 }

@@ -18,7 +18,7 @@ pub type Record = (u64, Bytes);
 
 /// Encodes an entry for the log.
 #[must_use]
-pub fn encode(entry: &wit::Entry) -> Record {
+pub(super) fn encode(entry: &wit::Entry) -> Record {
     let mut writer = Writer::with_capacity(entry.data.len() + 12);
     writer.byte(match entry.kind {
         EntryKind::Normal => 0,

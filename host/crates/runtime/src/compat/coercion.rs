@@ -26,7 +26,7 @@ impl CallCoercion {
 /// The conversion of one value. A value that does not have the writer's type passes through
 /// unchanged, and the reader rejects it.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Coercion {
+pub(super) enum Coercion {
     /// Leaves the value unchanged.
     Same,
     /// Converts each element.

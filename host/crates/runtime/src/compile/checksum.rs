@@ -16,7 +16,7 @@ const SEAL_BYTES: usize = 4 + MAGIC.len();
 const PART_BYTES: u64 = 1 << 20;
 
 /// Appends the checksum trailer to `code`.
-pub fn seal(mut code: Vec<u8>) -> Vec<u8> {
+pub(super) fn seal(mut code: Vec<u8>) -> Vec<u8> {
     let checksum = crc32c::crc32c(&code);
     code.extend(checksum.to_le_bytes());
     code.extend(MAGIC);
@@ -27,7 +27,7 @@ pub fn seal(mut code: Vec<u8>) -> Vec<u8> {
 ///
 /// # Errors
 /// The file cannot be read.
-pub fn is_whole(file: &dyn BlockFile) -> io::Result<bool> {
+pub(super) fn is_whole(file: &dyn BlockFile) -> io::Result<bool> {
     let Some(length) = file.len()?.checked_sub(SEAL_BYTES as u64) else {
         return Ok(false);
     };

@@ -42,7 +42,7 @@ const FUNCTIONS_MAX: usize = 1 << 20;
 type Key = [u8; KEY_BYTES];
 
 /// The cached functions, plus those that the current compilation adds.
-pub struct Functions {
+pub(super) struct Functions {
     folder: PathBuf,
     os: Os,
     files: Vec<CacheFile>,
@@ -82,7 +82,7 @@ struct AddedFunctions {
 impl Functions {
     /// Opens the cache in `folder`. A missing or unreadable directory counts as empty.
     #[must_use]
-    pub fn open(folder: &Path, os: &Os) -> Self {
+    pub(super) fn open(folder: &Path, os: &Os) -> Self {
         let mut functions = Self {
             folder: folder.to_owned(),
             os: os.clone(),
@@ -113,7 +113,7 @@ impl Functions {
 
     /// Saves the newly compiled functions and evicts the least recently used files. A failed write
     /// only means that those functions are compiled again next time.
-    pub fn keep(&self) {
+    pub(super) fn keep(&self) {
         self.keep_within(Bounds {
             bytes: BYTES_MAX,
             files: FILES_MAX,

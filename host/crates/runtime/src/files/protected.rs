@@ -112,7 +112,7 @@ pub(super) struct Guard<'a> {
 impl Guard<'_> {
     /// Returns the private path that `root` contains or is inside of. The path need not exist yet,
     /// so that `check` rejects what the first `run` would expose.
-    pub fn around(&self, root: &Path) -> Option<(PathBuf, &'static str)> {
+    pub(super) fn around(&self, root: &Path) -> Option<(PathBuf, &'static str)> {
         let is_exposed = |path: &Path| path.starts_with(root) && !is_left_out(path, root);
         let data = self.data.iter().filter(|data| is_exposed(data));
         let data = data.map(|data| (data.clone(), DATA));
@@ -126,12 +126,12 @@ impl Guard<'_> {
     }
 
     /// Checks a file by its name.
-    pub fn name(&self, path: &Path) -> Option<&'static str> {
+    pub(super) fn name(&self, path: &Path) -> Option<&'static str> {
         by_name(path, self.disk)
     }
 
     /// Checks whether a file is a copy of a private one.
-    pub fn content(&self, content: &[u8]) -> Option<&'static str> {
+    pub(super) fn content(&self, content: &[u8]) -> Option<&'static str> {
         self.contents.get(content.trim_ascii_end()).copied()
     }
 }

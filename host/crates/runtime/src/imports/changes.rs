@@ -23,7 +23,7 @@ mod generated {
 use generated::bookshop::platform::call_error as wit;
 
 /// The interface name, without a version.
-pub const INTERFACE: &str = "bookshop:platform/changes";
+pub(super) const INTERFACE: &str = "bookshop:platform/changes";
 const WAIT: &str = "wait";
 /// The name of the call, from which its trace is derived.
 const CALL: &str = "bookshop:platform/changes@0.1.wait";
@@ -39,7 +39,7 @@ type WaitReturn = (Result<u64, wit::CallError>,);
 ///
 /// # Errors
 /// Fails only on a host bug: the function was defined twice.
-pub fn define(
+pub(crate) fn define(
     linker: &mut LinkerInstance<'_, StoreData>,
     function: &str,
     ty: &ComponentFunc,

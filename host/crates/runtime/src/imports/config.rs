@@ -42,7 +42,7 @@ const DRAFT: &str = "wasi:config/store@0.2.0-draft";
 ///
 /// # Errors
 /// Fails only on a host bug: the interface was added twice.
-pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
+pub(super) fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     type Context<'a> = StoreContextMut<'a, StoreData>;
     let mut draft = linker.instance(DRAFT)?;
     draft.func_wrap("get", |mut context: Context<'_>, (key,): (String,)| {

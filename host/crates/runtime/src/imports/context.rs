@@ -66,6 +66,6 @@ fn milliseconds(duration: std::time::Duration) -> u64 {
 ///
 /// # Errors
 /// Fails only on a host bug: the interface was added twice.
-pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
+pub(super) fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     context::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

@@ -463,7 +463,7 @@ impl types::HostDirectoryEntryStream for CallState {
 ///
 /// # Errors
 /// Fails only on a host bug.
-pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
+pub(super) fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     linker.allow_shadowing(true);
     types::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)?;
     preopens::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)?;

@@ -73,7 +73,7 @@ const VERSIONS: [(&str, &[&str]); 11] = [
 /// Describes the supported versions if the host has the package of `interface`, but only in other
 /// versions.
 #[must_use]
-pub fn other_versions(interface: &str) -> Option<String> {
+pub(crate) fn other_versions(interface: &str) -> Option<String> {
     let (package, _) = interface.split_once('/')?;
     let (_, versions) = VERSIONS.iter().find(|(known, _)| *known == package)?;
     let (path, wanted) = (without_version(interface), compatible(interface));

@@ -13,7 +13,7 @@ use wasmtime_wasi_http::{Error, RequestOptions, WasiBody, WasiHttpHooks};
 mod send;
 
 /// Sends the outgoing requests of a service.
-pub struct Outgoing {
+pub(super) struct Outgoing {
     service: Arc<Service>,
     /// Trace context of the sending call, so that the server can continue the trace.
     trace: TraceParent,
@@ -23,7 +23,7 @@ pub struct Outgoing {
 impl Outgoing {
     /// Creates the sender for requests that `service` makes during `call`.
     #[must_use]
-    pub fn new(service: Arc<Service>, call: &Envelope) -> Self {
+    pub(super) fn new(service: Arc<Service>, call: &Envelope) -> Self {
         Self {
             service,
             trace: call.trace_parent(),

@@ -6,7 +6,7 @@ use wasmtime::component::types::ComponentFunc;
 use wasmtime::component::{Accessor, LinkerInstance};
 
 /// The interface name, without a version.
-pub const INTERFACE: &str = "bookshop:platform/lifecycle";
+pub(super) const INTERFACE: &str = "bookshop:platform/lifecycle";
 const STOPPING: &str = "stopping";
 const IS_STOPPING: &str = "is-stopping";
 
@@ -15,7 +15,7 @@ const IS_STOPPING: &str = "is-stopping";
 ///
 /// # Errors
 /// Fails only on a host bug: the function was defined twice.
-pub fn define(
+pub(crate) fn define(
     linker: &mut LinkerInstance<'_, StoreData>,
     function: &str,
     ty: &ComponentFunc,

@@ -52,7 +52,7 @@ impl logging::Host for CallState {
 ///
 /// # Errors
 /// Fails only on a host bug: the interface was added twice.
-pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
+pub(super) fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     logging::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }
 
@@ -62,7 +62,7 @@ const WRITE_BYTES_MAX: usize = 64 << 10;
 /// One of a guest's output streams. Guests reopen the stream for each write, so all clones share
 /// the incomplete last line.
 #[derive(Clone)]
-pub struct GuestOutput {
+pub(super) struct GuestOutput {
     service: Arc<Service>,
     output: Output,
 }
@@ -70,7 +70,7 @@ pub struct GuestOutput {
 impl GuestOutput {
     /// Creates a stream that writes to the log of `service` at `level`.
     #[must_use]
-    pub fn new(service: &Arc<Service>, level: Level) -> Self {
+    pub(super) fn new(service: &Arc<Service>, level: Level) -> Self {
         Self {
             service: Arc::clone(service),
             output: Output::new(level),
@@ -78,12 +78,12 @@ impl GuestOutput {
     }
 
     /// Attributes subsequent output to `call`.
-    pub fn belong_to(&self, call: Call) {
+    pub(super) fn belong_to(&self, call: Call) {
         self.output.belong_to(call);
     }
 
     /// Flushes the incomplete line at the end of a call.
-    pub fn end_line(&self) {
+    pub(super) fn end_line(&self) {
         self.service.log.end_line(&self.output);
     }
 }

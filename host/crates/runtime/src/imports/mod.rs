@@ -27,25 +27,25 @@ use wasmtime_wasi_http::{WasiHttpCtx, WasiHttpCtxView, WasiHttpView};
 
 pub use bookshop_wasi::StoreData;
 
-pub mod changes;
-pub mod config;
-pub mod context;
-pub mod files;
+mod changes;
+mod config;
+mod context;
+mod files;
 pub mod host_interfaces;
-pub mod http;
-pub mod keyvalue;
-pub mod lifecycle;
-pub mod logging;
-pub mod outbox;
+mod http;
+mod keyvalue;
+mod lifecycle;
+mod logging;
+mod outbox;
 pub mod postgres;
 pub mod response_commit;
-pub mod scratch;
+mod scratch;
 pub mod service;
 pub mod sockets;
-pub mod storage;
-pub mod telemetry;
-pub mod timers;
-pub mod wasi;
+mod storage;
+mod telemetry;
+mod timers;
+mod wasi;
 
 /// A component accessed state that it does not have.
 #[derive(Debug, Clone, Copy, thiserror::Error)]
@@ -374,7 +374,7 @@ pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
 ///
 /// # Errors
 /// Fails only on a host bug: an interface was added twice.
-pub fn define(
+pub(crate) fn define(
     linker: &mut Linker<StoreData>,
     interface: &str,
     functions: &[(FunctionName, ComponentFunc)],

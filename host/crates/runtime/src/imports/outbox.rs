@@ -49,6 +49,6 @@ impl outbox::Host for CallState {
 ///
 /// # Errors
 /// Fails only on a host bug: the interface was added twice.
-pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
+pub(super) fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     outbox::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

@@ -38,7 +38,7 @@ pub struct FailedCall {
 ///
 /// # Errors
 /// Fails only on a host bug: the function was defined twice.
-pub fn define(
+pub(crate) fn define(
     linker: &mut LinkerInstance<'_, StoreData>,
     callee: ServiceId,
     types: Arc<Signature>,

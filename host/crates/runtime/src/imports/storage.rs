@@ -166,6 +166,6 @@ impl storage::Host for CallState {
 ///
 /// # Errors
 /// Fails only on a host bug: the interface was added twice.
-pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
+pub(super) fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     storage::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

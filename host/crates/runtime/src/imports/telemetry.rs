@@ -56,6 +56,7 @@ impl GaugeDeltas {
 }
 
 /// An open span within a call. Holds `None` if the trace is not recorded.
+#[allow(unreachable_pub, reason = "the generated bindings re-export it")]
 pub struct Span(Option<Part>);
 
 impl CallState {
@@ -117,6 +118,6 @@ impl telemetry::HostSpan for CallState {
 ///
 /// # Errors
 /// Fails only on a host bug: the interface was added twice.
-pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
+pub(super) fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     telemetry::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

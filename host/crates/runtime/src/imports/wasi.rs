@@ -20,7 +20,7 @@ const RANDOM_BYTES_MAX: u64 = 16 << 20;
 
 /// The WASI state of a store: its context, and the output streams that are flushed when a call
 /// ends.
-pub struct Wasi {
+pub(super) struct Wasi {
     /// The WASI context.
     pub context: WasiCtx,
     /// `None` if the guest uses this process's standard streams.
@@ -30,7 +30,7 @@ pub struct Wasi {
 impl Wasi {
     /// Creates the context for calls to `service`.
     #[must_use]
-    pub fn new(service: &Arc<Service>) -> Self {
+    pub(super) fn new(service: &Arc<Service>) -> Self {
         let outputs = [Level::Info, Level::Warn].map(|level| GuestOutput::new(service, level));
         Self {
             context: context(service, &service.name, |builder| {
@@ -44,7 +44,7 @@ impl Wasi {
     /// Creates the context for a command component named `called`, which uses this process's
     /// standard streams.
     #[must_use]
-    pub fn of_program(service: &Arc<Service>, called: &str) -> Self {
+    pub(crate) fn of_program(service: &Arc<Service>, called: &str) -> Self {
         Self {
             context: context(service, called, |builder| {
                 builder.inherit_stdio();
@@ -54,13 +54,13 @@ impl Wasi {
     }
 
     /// Attributes subsequent output to `call`.
-    pub fn belong_to(&self, call: Call) {
+    pub(super) fn belong_to(&self, call: Call) {
         let outputs = self.outputs.iter().flatten();
         outputs.for_each(|output| output.belong_to(call));
     }
 
     /// Flushes incomplete output lines at the end of a call.
-    pub fn end_lines(&self) {
+    pub(super) fn end_lines(&self) {
         let outputs = self.outputs.iter().flatten();
         outputs.for_each(GuestOutput::end_line);
     }

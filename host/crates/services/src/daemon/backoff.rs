@@ -11,7 +11,7 @@ const WELL_AFTER: Duration = Duration::from_secs(60);
 
 /// The backoff state of one daemon.
 #[derive(Debug, Default)]
-pub struct Backoff {
+pub(super) struct Backoff {
     /// Failures since the daemon was last healthy.
     failures: u32,
 }
@@ -20,7 +20,7 @@ impl Backoff {
     /// Returns the delay after a run that lasted `lived`: double the previous delay, unless the run
     /// was healthy.
     #[must_use]
-    pub fn after(&mut self, lived: Duration) -> Duration {
+    pub(super) fn after(&mut self, lived: Duration) -> Duration {
         if lived >= WELL_AFTER {
             self.failures = 0;
         }

@@ -19,7 +19,7 @@ const CALLER: &str = "host";
 /// # Errors
 /// The human-readable reason for a restart: the daemon trapped, returned an error, or could not be
 /// started.
-pub async fn live(
+pub(super) async fn live(
     version: &Version,
     dispatch: Arc<dyn Dispatch>,
     hops_max: u8,

@@ -103,7 +103,7 @@ impl Daemon {
     }
 
     /// Reruns `version` if it is this service's daemon and has finished.
-    pub fn run_again(&self, version: &Arc<Version>) {
+    pub(crate) fn run_again(&self, version: &Arc<Version>) {
         let is_finished = matches!(self.condition.borrow().phase, Phase::Finished { .. });
         if is_finished && version.run.is_some() {
             self.run(Arc::clone(version));
@@ -132,7 +132,7 @@ impl Daemon {
 
     /// Whether a shutdown must wait for the daemon.
     #[must_use]
-    pub fn is_at_work(&self) -> bool {
+    pub(crate) fn is_at_work(&self) -> bool {
         self.condition.borrow().phase.is_at_work()
     }
 

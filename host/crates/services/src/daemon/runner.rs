@@ -14,7 +14,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 /// The keeper of one service's daemon.
-pub struct DaemonRunner {
+pub(super) struct DaemonRunner {
     /// The daemon's desired and actual state.
     pub daemon: Arc<Daemon>,
     /// The service.
@@ -39,7 +39,7 @@ type RunResult = Result<(), String>;
 
 impl DaemonRunner {
     /// Supervises the daemon until the host shuts down all daemons.
-    pub async fn keep(self) {
+    pub(super) async fn keep(self) {
         let mut wanted = self.daemon.wanted();
         loop {
             let run = wanted.borrow_and_update().clone();

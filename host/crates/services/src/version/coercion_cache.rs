@@ -13,7 +13,7 @@ type CachedCoercion = ((TypeHash, TypeHash), Result<Arc<CallCoercion>, Mismatch>
 
 /// The conversion cache of one function in one version.
 #[derive(Default)]
-pub struct CoercionCache(Mutex<Vec<CachedCoercion>>);
+pub(super) struct CoercionCache(Mutex<Vec<CachedCoercion>>);
 
 impl CoercionCache {
     /// Returns the conversion between the `caller` types and the function's `own`, or `None` if
@@ -21,7 +21,7 @@ impl CoercionCache {
     ///
     /// # Errors
     /// The first mismatch between the types.
-    pub fn find(
+    pub(super) fn find(
         &self,
         own: &FunctionTypes,
         caller: &FunctionTypes,

@@ -14,7 +14,7 @@ const STORE_BYTES: u64 = 4 << 20;
 ///
 /// # Errors
 /// The files are too large.
-pub fn check(host: &SimHost, kept_bytes: u64) -> Result<(), String> {
+pub(crate) fn check(host: &SimHost, kept_bytes: u64) -> Result<(), String> {
     check_folder(host, "log", kept_bytes + LOG_BYTES)?;
     // Snapshot chunks are tiny here, and each is committed with dedicated pages, in a file that
     // never shrinks.

@@ -7,11 +7,11 @@ use bookshop_storage::state::GroupId;
 use std::collections::BTreeMap;
 
 /// The term at each index of a log.
-pub type Terms = BTreeMap<u64, u64>;
+pub(crate) type Terms = BTreeMap<u64, u64>;
 
 /// A change to a log.
 #[derive(Debug, Clone)]
-pub struct Change {
+pub(crate) struct Change {
     /// The group.
     pub group: GroupId,
     /// The replica's ID.
@@ -24,7 +24,7 @@ pub struct Change {
 
 impl Change {
     /// Applies the change.
-    pub fn apply(&self, terms: &mut Terms) {
+    pub(crate) fn apply(&self, terms: &mut Terms) {
         if self.restart.is_some() {
             terms.clear();
         }
@@ -55,7 +55,7 @@ struct Disk {
 
 /// The synced contents of all replicas' logs.
 #[derive(Default)]
-pub struct DurableLogs(BTreeMap<(GroupId, u64), Disk>);
+pub(crate) struct DurableLogs(BTreeMap<(GroupId, u64), Disk>);
 
 impl DurableLogs {
     fn disk(&mut self, group: GroupId, replica: u64) -> &mut Disk {
@@ -63,19 +63,19 @@ impl DurableLogs {
     }
 
     /// Records a change that is written but not yet synced.
-    pub fn orders(&mut self, change: &Change) {
+    pub(crate) fn orders(&mut self, change: &Change) {
         let disk = self.disk(change.group, change.replica);
         let first = change.first();
         disk.uncertain = [disk.uncertain, first].into_iter().flatten().min();
     }
 
     /// Records that a snapshot is being installed, so a restart may drop the whole log.
-    pub fn may_restart(&mut self, group: GroupId, replica: u64) {
+    pub(crate) fn may_restart(&mut self, group: GroupId, replica: u64) {
         self.disk(group, replica).uncertain = Some(0);
     }
 
     /// Records that all pending changes were synced.
-    pub fn synced(&mut self, changes: &[Change]) {
+    pub(crate) fn synced(&mut self, changes: &[Change]) {
         for change in changes {
             let disk = self.disk(change.group, change.replica);
             change.apply(&mut disk.terms);
@@ -86,7 +86,13 @@ impl DurableLogs {
 
     /// Returns the first durable entry that a host has lost, if any.
     #[must_use]
-    pub fn lost(&self, group: GroupId, replica: u64, start: u64, found: &Terms) -> Option<u64> {
+    pub(crate) fn lost(
+        &self,
+        group: GroupId,
+        replica: u64,
+        start: u64,
+        found: &Terms,
+    ) -> Option<u64> {
         let disk = self.0.get(&(group, replica))?;
         let certain = disk.uncertain.unwrap_or(u64::MAX);
         let mut kept = disk.terms.range(start + 1..);
@@ -95,7 +101,7 @@ impl DurableLogs {
     }
 
     /// Records the log that a host found at startup.
-    pub fn found(&mut self, group: GroupId, replica: u64, start: u64, found: &Terms) {
+    pub(crate) fn found(&mut self, group: GroupId, replica: u64, start: u64, found: &Terms) {
         let disk = self.disk(group, replica);
         disk.terms.clone_from(found);
         disk.start = disk.start.max(start);
@@ -111,7 +117,7 @@ impl DurableLogs {
     ///
     /// # Errors
     /// The entry is not on the replica's disk.
-    pub fn applies(
+    pub(crate) fn applies(
         &self,
         group: GroupId,
         replica: u64,
@@ -131,7 +137,7 @@ impl DurableLogs {
     ///
     /// # Errors
     /// The entry is not on a majority of disks, or on both majorities during a membership change.
-    pub fn commits(
+    pub(crate) fn commits(
         &self,
         group: GroupId,
         members: &Members,

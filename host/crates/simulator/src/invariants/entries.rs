@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 /// An entry in some replica's log.
 #[derive(Debug, Clone)]
-pub struct LoggedEntry {
+pub(crate) struct LoggedEntry {
     /// The entry's kind.
     pub kind: EntryKind,
     /// The payload.
@@ -21,11 +21,11 @@ pub struct LoggedEntry {
 
 /// All entries that have ever been in a log.
 #[derive(Default)]
-pub struct Entries(BTreeMap<(GroupId, u64, u64), LoggedEntry>);
+pub(crate) struct Entries(BTreeMap<(GroupId, u64, u64), LoggedEntry>);
 
 /// An entry's position in a log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct EntryPosition {
+pub(crate) struct EntryPosition {
     /// The log index.
     pub index: u64,
     /// The Raft term.
@@ -39,7 +39,7 @@ impl Entries {
     ///
     /// # Errors
     /// Another replica has a different entry at that position.
-    pub fn has(
+    pub(crate) fn has(
         &mut self,
         group: GroupId,
         host: &HostName,
@@ -79,7 +79,7 @@ impl Entries {
 
     /// Returns the entry with this index and term.
     #[must_use]
-    pub fn get(&self, group: GroupId, index: u64, term: u64) -> Option<&LoggedEntry> {
+    pub(crate) fn get(&self, group: GroupId, index: u64, term: u64) -> Option<&LoggedEntry> {
         self.0.get(&(group, index, term))
     }
 }

@@ -7,14 +7,19 @@ use std::collections::BTreeMap;
 
 /// The leader of each term.
 #[derive(Default)]
-pub struct Leaders(BTreeMap<(GroupId, u64), HostName>);
+pub(crate) struct Leaders(BTreeMap<(GroupId, u64), HostName>);
 
 impl Leaders {
     /// Records that a replica claims leadership. Returns whether the claim is new.
     ///
     /// # Errors
     /// Another replica is the leader of that term.
-    pub fn leads(&mut self, group: GroupId, term: u64, host: &HostName) -> Result<bool, String> {
+    pub(crate) fn leads(
+        &mut self,
+        group: GroupId,
+        term: u64,
+        host: &HostName,
+    ) -> Result<bool, String> {
         let mut is_new = false;
         let known = self.0.entry((group, term)).or_insert_with(|| {
             is_new = true;

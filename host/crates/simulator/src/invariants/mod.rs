@@ -1,19 +1,19 @@
 //! Service-independent invariants that hold for every group at all times, one per file. They see
 //! only the replica actions that are reported to them.
 
-pub mod disk_usage;
-pub mod durable;
-pub mod entries;
-pub mod leaders;
-pub mod slices;
-pub mod votes;
+pub(crate) mod disk_usage;
+pub(crate) mod durable;
+pub(crate) mod entries;
+mod leaders;
+pub(crate) mod slices;
+mod votes;
 
 use bookshop_config::HostName;
 use bookshop_storage::state::GroupId;
 
 /// The invariants that depend only on what replicas send and store.
 #[derive(Default)]
-pub struct Invariants {
+pub(crate) struct Invariants {
     /// Durability.
     pub durable: durable::DurableLogs,
     /// Log matching.

@@ -13,7 +13,7 @@ use bookshop_types::slice::Slice;
 ///
 /// # Errors
 /// The violated invariant.
-pub fn check(partition: &Snapshot) -> Result<(), String> {
+pub(crate) fn check(partition: &Snapshot) -> Result<(), String> {
     let (mut keys, mut data_bytes) = ([0_u64; 256], 0);
     for pair in partition.view.scan(&[], None, false) {
         let (key, value) = pair.map_err(|error| error.to_string())?;

@@ -8,14 +8,14 @@ use std::collections::BTreeMap;
 
 /// Votes, by group, replica and term.
 #[derive(Default)]
-pub struct VoteHistory(BTreeMap<(GroupId, u64, u64), u64>);
+pub(crate) struct VoteHistory(BTreeMap<(GroupId, u64, u64), u64>);
 
 impl VoteHistory {
     /// Checks a message that a replica sends.
     ///
     /// # Errors
     /// The replica votes for a second candidate.
-    pub fn sends(
+    pub(crate) fn sends(
         &mut self,
         group: GroupId,
         host: &HostName,

@@ -47,12 +47,12 @@ pub(super) fn successor(key: &[u8]) -> Bytes {
 impl Holes {
     /// Whether there are no ranges.
     #[inline]
-    pub fn is_empty(&self) -> bool {
+    pub(super) fn is_empty(&self) -> bool {
         self.stretches.is_empty()
     }
 
     /// Returns the last range that starts at or before `key`.
-    pub fn before(&self, key: &[u8]) -> Option<(&Bytes, &Bytes)> {
+    pub(super) fn before(&self, key: &[u8]) -> Option<(&Bytes, &Bytes)> {
         if self.is_empty() {
             return None;
         }
@@ -61,7 +61,7 @@ impl Holes {
     }
 
     /// Returns the first range that starts after `key`.
-    pub fn after(&self, key: &[u8]) -> Option<(&Bytes, &Bytes)> {
+    pub(super) fn after(&self, key: &[u8]) -> Option<(&Bytes, &Bytes)> {
         if self.is_empty() {
             return None;
         }
@@ -70,12 +70,12 @@ impl Holes {
     }
 
     /// Returns the range that contains `key`.
-    pub fn around(&self, key: &[u8]) -> Option<(&Bytes, &Bytes)> {
+    pub(super) fn around(&self, key: &[u8]) -> Option<(&Bytes, &Bytes)> {
         self.before(key).filter(|(_, end)| key < end.as_ref())
     }
 
     /// Marks `first..end` as empty, merging it with the ranges that it touches.
-    pub fn dig(&mut self, first: Bytes, end: Bytes) {
+    pub(crate) fn dig(&mut self, first: Bytes, end: Bytes) {
         let (mut first, mut end) = (first, end);
         while let Some((low, high)) = self.before(&end)
             && *high >= first
@@ -91,7 +91,7 @@ impl Holes {
     }
 
     /// Records that `key` now has a value.
-    pub fn fill(&mut self, key: &[u8]) {
+    pub(super) fn fill(&mut self, key: &[u8]) {
         let Some(first) = self.around(key).map(|(first, _)| first.clone()) else {
             return;
         };
@@ -110,12 +110,12 @@ impl Holes {
     }
 
     /// Records that writes now go to a new layer.
-    pub fn freeze(&mut self) {
+    pub(super) fn freeze(&mut self) {
         self.layer += 1;
     }
 
     /// Records that all layers except the current one are in the store.
-    pub fn folded(&mut self) {
+    pub(super) fn folded(&mut self) {
         self.folded_below = self.layer;
     }
 

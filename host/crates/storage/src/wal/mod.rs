@@ -82,10 +82,10 @@ pub use walk::Problem;
 pub const VERSION: u32 = 1;
 
 /// Minimum segment size. It fits the positions of a few groups and one entry.
-pub const SEGMENT_BYTES_MIN: u64 = 16 << 10;
+pub(crate) const SEGMENT_BYTES_MIN: u64 = 16 << 10;
 
 /// Maximum segment size. Opening the log reads a whole segment into memory.
-pub const SEGMENT_BYTES_MAX: u64 = 1 << 30;
+pub(crate) const SEGMENT_BYTES_MAX: u64 = 1 << 30;
 
 /// Maximum size of a group's state. Every segment starts with the states of all groups.
 pub const STATE_BYTES_MAX: usize = 64 << 10;
@@ -272,7 +272,7 @@ impl Log {
     /// Nothing is appended on error:
     /// - [`AppendError::Full`]: the disk is full. Appends succeed again once space is available.
     /// - [`AppendError::BatchFull`]: call [`sync`](Self::sync) first.
-    /// - [`AppendError::TooLarge`]: the entry exceeds [`entry_bytes_max`](Self::entry_bytes_max),
+    /// - [`AppendError::TooLarge`]: the entry exceeds the size that fits in a segment,
     ///   or too many groups exist to fit at the start of a segment.
     /// - [`AppendError::Failed`]: an earlier sync failed.
     pub fn append(&mut self, group: u32, index: u64, payload: &[u8]) -> Result<(), AppendError> {
@@ -382,7 +382,7 @@ impl Log {
     /// Returns the number of bytes that opening the log now would read. This measures the need for
     /// compaction.
     #[must_use]
-    pub fn live_bytes(&self) -> u64 {
+    pub(crate) fn live_bytes(&self) -> u64 {
         let used = self.segments.iter().map(|segment| u64::from(segment.used));
         used.sum::<u64>() * sector::SECTOR_BYTES as u64
     }
@@ -408,7 +408,8 @@ impl Log {
 
     /// Returns the maximum entry size.
     #[must_use]
-    pub fn entry_bytes_max(&self) -> usize {
+    #[cfg(test)]
+    pub(crate) fn entry_bytes_max(&self) -> usize {
         self.entry_bytes_max
     }
 

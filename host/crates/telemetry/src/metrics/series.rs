@@ -104,7 +104,7 @@ pub(super) enum Series {
 
 impl Series {
     /// Creates an empty series. The unit suffix of `name` selects a histogram's buckets.
-    pub fn new(kind: Kind, name: &str) -> Self {
+    pub(super) fn new(kind: Kind, name: &str) -> Self {
         match kind {
             Kind::Counter => Self::Counter(AtomicU64::new(0)),
             // The bit pattern of 0.0 is 0.
@@ -125,7 +125,7 @@ impl Series {
     }
 
     /// Applies `change`, or ignores it if it is for another metric type.
-    pub fn change(&self, change: Change) {
+    pub(super) fn change(&self, change: Change) {
         match (self, change) {
             (Self::Counter(count), Change::Count(by)) => {
                 count.fetch_add(by, Ordering::Relaxed);
@@ -150,7 +150,7 @@ impl Series {
     }
 
     /// Returns the current value.
-    pub fn value(&self) -> Value {
+    pub(super) fn value(&self) -> Value {
         let number = |bits: &AtomicU64| f64::from_bits(bits.load(Ordering::Relaxed));
         match self {
             Self::Counter(count) => Value::Count(count.load(Ordering::Relaxed)),

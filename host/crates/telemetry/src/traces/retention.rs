@@ -21,7 +21,7 @@ const FUNCTIONS_MAX: usize = 256;
 const TRACE_SPANS_MAX: usize = 1_000;
 
 /// The retained traces.
-pub struct RetainedTraces {
+pub(super) struct RetainedTraces {
     traces: VecDeque<(TraceId, Vec<Span>)>,
     spans: usize,
     spans_max: usize,
@@ -40,7 +40,7 @@ struct SelectedTraces {
 }
 
 impl RetainedTraces {
-    pub fn new(spans_max: usize) -> Self {
+    pub(super) fn new(spans_max: usize) -> Self {
         Self {
             traces: VecDeque::new(),
             spans: 0,
@@ -51,17 +51,17 @@ impl RetainedTraces {
         }
     }
 
-    pub fn spans(&self) -> impl Iterator<Item = &Span> {
+    pub(super) fn spans(&self) -> impl Iterator<Item = &Span> {
         self.traces.iter().flat_map(|(_, spans)| spans)
     }
 
     /// Returns whether a trace is retained.
-    pub fn has(&self, trace: TraceId) -> bool {
+    pub(super) fn has(&self, trace: TraceId) -> bool {
         self.traces.iter().any(|(id, _)| *id == trace)
     }
 
     /// Selects the traces to retain from these spans.
-    pub fn choose(&mut self, spans: &[&Span], now_us: u64) -> BTreeSet<TraceId> {
+    pub(super) fn choose(&mut self, spans: &[&Span], now_us: u64) -> BTreeSet<TraceId> {
         let window = now_us / WINDOW_US;
         if self.window != window {
             self.window = window;
@@ -127,7 +127,7 @@ impl RetainedTraces {
     }
 
     /// Retains traces, evicting the oldest when full.
-    pub fn keep(&mut self, traces: BTreeMap<TraceId, Vec<Span>>) {
+    pub(super) fn keep(&mut self, traces: BTreeMap<TraceId, Vec<Span>>) {
         for (trace, mut spans) in traces {
             spans.truncate(TRACE_SPANS_MAX);
             // The trace may already be retained for another reason, with fewer spans.

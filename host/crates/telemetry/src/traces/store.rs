@@ -26,7 +26,7 @@ pub struct Lists {
 }
 
 /// A host's spans.
-pub struct Store {
+pub(super) struct Store {
     pub(super) recent: VecDeque<Span>,
     recent_max: usize,
     /// Number of recent spans that [`Store::choose`] has already examined.
@@ -38,7 +38,7 @@ pub struct Store {
 
 impl Store {
     /// Creates a store of `bytes_max` bytes, half of them for long-term retention.
-    pub fn new(bytes_max: u64) -> Self {
+    pub(super) fn new(bytes_max: u64) -> Self {
         let spans = usize::try_from(bytes_max / SPAN_BYTES / 2).unwrap_or(usize::MAX);
         Self {
             recent: VecDeque::new(),
@@ -50,7 +50,7 @@ impl Store {
     }
 
     /// Adds spans, evicting the oldest when full.
-    pub fn add(&mut self, spans: Vec<Span>) {
+    pub(super) fn add(&mut self, spans: Vec<Span>) {
         self.recent.extend(spans);
         let too_many = self.recent.len().saturating_sub(self.recent_max);
         if too_many > self.chosen_from {
@@ -63,7 +63,7 @@ impl Store {
     }
 
     /// See [`Traces::find`](super::Traces::find).
-    pub fn find(&self, traces: &[TraceId], about: Option<u64>) -> Vec<Span> {
+    pub(super) fn find(&self, traces: &[TraceId], about: Option<u64>) -> Vec<Span> {
         let all = || self.recent.iter().chain(self.kept.spans());
         let mut wanted = BTreeSet::from_iter(traces.iter().copied());
         if let Some(identity) = about {
@@ -82,7 +82,7 @@ impl Store {
     }
 
     /// See [`Traces::lists`](super::Traces::lists).
-    pub fn lists(&self, limit: usize) -> Lists {
+    pub(super) fn lists(&self, limit: usize) -> Lists {
         let mut seen = BTreeSet::new();
         let all = self.recent.iter().chain(self.kept.spans());
         let begun: Vec<&Span> = all
@@ -93,7 +93,7 @@ impl Store {
 
     /// Examines the spans recorded since the last call and retains failed and slow traces. Returns
     /// the traces for which other hosts may have more spans.
-    pub fn choose(&mut self, now_us: u64) -> Vec<TraceId> {
+    pub(super) fn choose(&mut self, now_us: u64) -> Vec<TraceId> {
         let is_settled =
             |span: &&Span| span.began_us + u64::from(span.took_us) + SETTLED_US < now_us;
         let new = self.recent.iter().skip(self.chosen_from);
@@ -103,7 +103,7 @@ impl Store {
     }
 
     /// Adds other hosts' spans to the traces retained here.
-    pub fn complete(&mut self, spans: Vec<Span>) {
+    pub(super) fn complete(&mut self, spans: Vec<Span>) {
         let mut traces = BTreeMap::<TraceId, Vec<Span>>::new();
         for span in spans {
             traces.entry(span.trace).or_default().push(span);

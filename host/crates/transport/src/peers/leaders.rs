@@ -58,7 +58,7 @@ impl KnownLeader {
 }
 
 /// The known leaders of all partitions of all services.
-pub struct LeaderTable(Vec<Vec<watch::Sender<KnownLeader>>>);
+pub(crate) struct LeaderTable(Vec<Vec<watch::Sender<KnownLeader>>>);
 
 impl LeaderTable {
     /// Creates the table with no known leaders. `services` yields each service's number of groups.

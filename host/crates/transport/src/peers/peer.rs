@@ -69,17 +69,17 @@ impl Peer {
 
     /// Returns a counter that increases when open connections must be closed.
     #[must_use]
-    pub fn breaks(&self) -> watch::Receiver<u64> {
+    pub(crate) fn breaks(&self) -> watch::Receiver<u64> {
         self.breaks.subscribe()
     }
 
     /// Requests an immediate probe.
-    pub fn probe_now(&self) {
+    pub(crate) fn probe_now(&self) {
         self.wake.notify_one();
     }
 
     /// Resolves when an immediate probe is requested.
-    pub async fn probe_wanted(&self) {
+    pub(crate) async fn probe_wanted(&self) {
         self.wake.notified().await;
     }
 

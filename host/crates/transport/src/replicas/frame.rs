@@ -25,7 +25,7 @@ const NAME_BYTES_MAX: usize = 255;
 /// their limit.
 pub const BODY_BYTES_MAX: [usize; 2] = [MESSAGE_BYTES_MAX + NAME_BYTES_MAX + 1, 64 << 10];
 /// Maximum body size of the first frame.
-pub const GREETING_BYTES_MAX: usize = 2 + NAME_BYTES_MAX;
+pub(crate) const GREETING_BYTES_MAX: usize = 2 + NAME_BYTES_MAX;
 
 /// An invalid frame.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -100,7 +100,12 @@ pub fn message_bytes(service: &str, message: &[u8]) -> usize {
 /// Appends a message's frame. Returns `false` and appends nothing if the receiver would reject it
 /// as too long.
 #[must_use]
-pub fn put_message(out: &mut Vec<u8>, service: &str, message: &[u8], lane: ReplicaLane) -> bool {
+pub(crate) fn put_message(
+    out: &mut Vec<u8>,
+    service: &str,
+    message: &[u8],
+    lane: ReplicaLane,
+) -> bool {
     let Ok(name_bytes) = u8::try_from(service.len()) else {
         return false;
     };
@@ -157,7 +162,7 @@ pub fn read_greeting(body: &[u8], cluster: &str) -> Result<ReplicaLane, FrameErr
 
 /// Builds the frame that the receiver sends when it starts reading.
 #[must_use]
-pub fn welcome() -> Vec<u8> {
+pub(crate) fn welcome() -> Vec<u8> {
     let mut out = Vec::new();
     put(&mut out, &[&[VERSION]]);
     out
@@ -165,7 +170,7 @@ pub fn welcome() -> Vec<u8> {
 
 /// Builds the frame that is sent before a connection is replaced.
 #[must_use]
-pub fn farewell() -> Vec<u8> {
+pub(crate) fn farewell() -> Vec<u8> {
     let mut out = Vec::new();
     put(&mut out, &[]);
     out

@@ -26,7 +26,7 @@ const GREETING_TIMEOUT: Duration = Duration::from_secs(5);
 /// The time that a peer has for an announced reconnect before it counts as lost.
 const RETURN_TIMEOUT: Duration = Duration::from_secs(2);
 /// See [`end_if_silent`]. This only cleans up dead connections; elections do not wait for it.
-pub const SILENCE_MAX: Duration = Duration::from_secs(5);
+pub(super) const SILENCE_MAX: Duration = Duration::from_secs(5);
 /// The size of the socket read buffer.
 const READ_BYTES: usize = 64 << 10;
 
@@ -34,7 +34,7 @@ type Connection = TlsStream<BufReader<TcpStream>>;
 
 /// An active incoming connection.
 #[derive(Default)]
-pub struct Reader {
+pub(super) struct Reader {
     /// Signals that the peer opened a replacement connection.
     superseded: Notify,
     /// Whether the peer announced a reconnect.
@@ -42,7 +42,7 @@ pub struct Reader {
 }
 
 /// Serves the accepted connections until the future is dropped.
-pub async fn accept(inner: Arc<Inner>, mut accepted: mpsc::Receiver<AcceptedStream>) {
+pub(super) async fn accept(inner: Arc<Inner>, mut accepted: mpsc::Receiver<AcceptedStream>) {
     let mut open: Vec<Task<()>> = Vec::new();
     while let Some(stream) = accepted.recv().await {
         open.retain(|task| !task.is_finished());
@@ -243,7 +243,7 @@ fn refused(error: &FrameError) -> InboundClose {
 
 /// Checks that a previously presented `chain` is still trusted under the current CAs and revocation
 /// lists.
-pub fn still_trusted(
+pub(crate) fn still_trusted(
     credentials: &Credentials,
     chain: &[CertificateDer<'_>],
 ) -> Result<(), String> {

@@ -45,7 +45,7 @@ enum OutboundClose {
 }
 
 /// Connects to a peer, sends its queued messages, and reconnects in a loop.
-pub async fn run(inner: Arc<Inner>, peer: usize, lane: ReplicaLane) {
+pub(super) async fn run(inner: Arc<Inner>, peer: usize, lane: ReplicaLane) {
     let Some(link) = &inner.links[peer] else {
         return;
     };

@@ -2,7 +2,7 @@
 
 /// The direction of a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Direction {
+pub(super) enum Direction {
     /// From this host to the peer.
     Out,
     /// From the peer to this host.
@@ -11,7 +11,7 @@ pub enum Direction {
 
 /// A connectivity change to report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Change {
+pub(super) enum Change {
     /// Both connections are up.
     Connected,
     /// One connection went down. The later loss of the other is not reported.
@@ -20,7 +20,7 @@ pub enum Change {
 
 /// One peer's connection state.
 #[derive(Debug, Clone, Default)]
-pub struct Presence {
+pub(super) struct Presence {
     is_out_up: bool,
     is_in_up: bool,
     is_present: bool,
@@ -28,7 +28,7 @@ pub struct Presence {
 
 impl Presence {
     /// Records the state of one direction's connection.
-    pub fn note(&mut self, way: Direction, is_up: bool) -> Option<Change> {
+    pub(super) fn note(&mut self, way: Direction, is_up: bool) -> Option<Change> {
         match way {
             Direction::Out => self.is_out_up = is_up,
             Direction::In => self.is_in_up = is_up,
@@ -43,7 +43,7 @@ impl Presence {
     }
 
     /// Returns whether one direction's connection is up.
-    pub fn is_up(&self, way: Direction) -> bool {
+    pub(super) fn is_up(&self, way: Direction) -> bool {
         match way {
             Direction::Out => self.is_out_up,
             Direction::In => self.is_in_up,
@@ -51,7 +51,7 @@ impl Presence {
     }
 
     /// Returns whether both connections are up.
-    pub fn is_present(&self) -> bool {
+    pub(crate) fn is_present(&self) -> bool {
         self.is_present
     }
 }

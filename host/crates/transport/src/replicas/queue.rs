@@ -15,7 +15,7 @@ const WAITING_BYTES_MAX: [usize; 2] = [40 << 20, 2 << 20];
 const SPARE_BYTES_MAX: usize = 1 << 20;
 
 /// The queued frames of one lane to one peer.
-pub struct Queue {
+pub(super) struct Queue {
     lane: ReplicaLane,
     waiting: Mutex<QueueState>,
     more: Notify,
@@ -37,13 +37,13 @@ struct QueueState {
 
 /// A frame was rejected because the queue is full.
 #[derive(Debug, PartialEq, Eq)]
-pub struct QueueFull {
+pub(super) struct QueueFull {
     /// Whether this is the first rejection since the queue was last empty.
     pub is_news: bool,
 }
 
 /// Frames to send in one write.
-pub struct Batch {
+pub(super) struct Batch {
     /// The encoded frames, possibly empty.
     pub bytes: Vec<u8>,
     /// The due time of the next delayed frame.
@@ -52,7 +52,7 @@ pub struct Batch {
 
 impl Queue {
     /// Creates an empty, closed queue.
-    pub fn new(lane: ReplicaLane) -> Self {
+    pub(super) fn new(lane: ReplicaLane) -> Self {
         Self {
             lane,
             waiting: Mutex::default(),
@@ -61,7 +61,7 @@ impl Queue {
     }
 
     /// Queues a message to be sent immediately, or at `due`. Drops it if there is no connection.
-    pub fn push(
+    pub(super) fn push(
         &self,
         service: &str,
         message: &[u8],
@@ -98,7 +98,7 @@ impl Queue {
 
     /// Takes the frames that are due at `now`. `spare` is the previous buffer, whose contents no
     /// longer count as in flight.
-    pub fn take(&self, now: Duration, mut spare: Vec<u8>) -> Batch {
+    pub(super) fn take(&self, now: Duration, mut spare: Vec<u8>) -> Batch {
         spare.clear();
         if spare.capacity() > SPARE_BYTES_MAX {
             spare = Vec::new();
@@ -122,18 +122,18 @@ impl Queue {
     }
 
     /// Resolves when a frame has been added since the last call.
-    pub async fn more(&self) {
+    pub(super) async fn more(&self) {
         self.more.notified().await;
     }
 
     /// Opens the queue after a connection is made.
-    pub fn open(&self) {
+    pub(super) fn open(&self) {
         self.lock().is_open = true;
     }
 
     /// Closes the queue and drops its frames, because it is unknown which messages the peer has
     /// missed.
-    pub fn close(&self) {
+    pub(super) fn close(&self) {
         *self.lock() = QueueState::default();
     }
 

@@ -16,7 +16,7 @@ const MESSAGE_BYTES_MIN: usize = 256;
 
 /// The reason that no further frame can be read.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-pub enum StreamError {
+pub(super) enum StreamError {
     /// The received data is invalid.
     #[error(transparent)]
     Frame(#[from] FrameError),
@@ -26,7 +26,7 @@ pub enum StreamError {
 }
 
 /// A reader of frames from a connection.
-pub struct Frames<S> {
+pub(super) struct Frames<S> {
     stream: S,
     buffer: BytesMut,
     begun: Option<PartialFrame>,
@@ -54,7 +54,7 @@ impl AsRef<[u8]> for BudgetedBody {
 
 impl<S: AsyncRead + Unpin> Frames<S> {
     /// Creates a frame reader for `stream`.
-    pub fn new(stream: S) -> Self {
+    pub(super) fn new(stream: S) -> Self {
         Self {
             stream,
             buffer: BytesMut::with_capacity(READ_BYTES),
@@ -64,12 +64,12 @@ impl<S: AsyncRead + Unpin> Frames<S> {
     }
 
     /// Returns the connection for writing.
-    pub fn stream(&mut self) -> &mut S {
+    pub(super) fn stream(&mut self) -> &mut S {
         &mut self.stream
     }
 
     /// Returns the connection and discards any buffered data.
-    pub fn into_stream(self) -> S {
+    pub(crate) fn into_stream(self) -> S {
         self.stream
     }
 
@@ -78,7 +78,7 @@ impl<S: AsyncRead + Unpin> Frames<S> {
     ///
     /// # Errors
     /// See [`StreamError`]. No further frames can be read after an error.
-    pub async fn next(
+    pub(super) async fn next(
         &mut self,
         bytes_max: usize,
         room: Option<&Arc<Semaphore>>,

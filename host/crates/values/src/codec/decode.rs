@@ -53,13 +53,13 @@ pub(super) struct Decoder<'bytes> {
 }
 
 impl<'bytes> Decoder<'bytes> {
-    pub fn new(bytes: &'bytes [u8], bytes_max: usize) -> Self {
+    pub(super) fn new(bytes: &'bytes [u8], bytes_max: usize) -> Self {
         let input = Input::new(bytes, bytes_max);
         Self { input }
     }
 
     /// Checks that all bytes have been consumed.
-    pub fn finish(&self) -> Result<(), DecodeError> {
+    pub(super) fn finish(&self) -> Result<(), DecodeError> {
         match self.input.left() {
             0 => Ok(()),
             left => Err(DecodeError::Malformed {
@@ -71,7 +71,7 @@ impl<'bytes> Decoder<'bytes> {
     }
 
     /// Converts a fault into a `DecodeError`.
-    pub fn error(&self, fault: Fault<'_>, part: &str) -> DecodeError {
+    pub(super) fn error(&self, fault: Fault<'_>, part: &str) -> DecodeError {
         let (place, offset) = (fault.place(part), fault.what.offset);
         match fault.what.reason {
             Reason::Malformed(what) => DecodeError::Malformed {
@@ -93,7 +93,7 @@ impl<'bytes> Decoder<'bytes> {
     }
 
     /// Decodes a value of the type of `plan`.
-    pub fn value<'plan>(&mut self, plan: &'plan Plan) -> DecodeResult<'plan, Val> {
+    pub(super) fn value<'plan>(&mut self, plan: &'plan Plan) -> DecodeResult<'plan, Val> {
         Ok(match plan {
             Plan::Bool => Val::Bool(self.choice("bool")?),
             Plan::U8 => {

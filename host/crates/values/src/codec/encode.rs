@@ -54,7 +54,7 @@ impl Default for Encoder {
 
 impl Encoder {
     /// Appends `value`, which must have the type of `plan`.
-    pub fn value<'plan>(&mut self, plan: &'plan Plan, value: &Val) -> EncodeResult<'plan> {
+    pub(super) fn value<'plan>(&mut self, plan: &'plan Plan, value: &Val) -> EncodeResult<'plan> {
         match (plan, value) {
             (Plan::Bool, Val::Bool(value)) => self.bytes.push(u8::from(*value)),
             (Plan::U8, Val::U8(value)) => self.bytes.push(*value),

@@ -43,7 +43,7 @@ pub(super) struct Input<'bytes> {
 }
 
 impl<'bytes> Input<'bytes> {
-    pub fn new(bytes: &'bytes [u8], bytes_max: usize) -> Self {
+    pub(super) fn new(bytes: &'bytes [u8], bytes_max: usize) -> Self {
         let of_engine = bytes_max
             .saturating_mul(size_of::<Val>())
             .saturating_add(MEMORY_BYTES_BASE);
@@ -59,22 +59,22 @@ impl<'bytes> Input<'bytes> {
     }
 
     /// Returns the number of bytes read.
-    pub fn offset(&self) -> usize {
+    pub(super) fn offset(&self) -> usize {
         self.bytes.len() - self.rest.len()
     }
 
     /// Returns the number of unread bytes.
-    pub fn left(&self) -> usize {
+    pub(super) fn left(&self) -> usize {
         self.rest.len()
     }
 
     /// Returns the bytes read since `start`.
-    pub fn since(&self, start: usize) -> &'bytes [u8] {
+    pub(super) fn since(&self, start: usize) -> &'bytes [u8] {
         &self.bytes[start..self.offset()]
     }
 
     /// Reads an element count, and checks that this many elements of size `least` can still follow.
-    pub fn count<'plan>(&mut self, least: MinSize) -> DecodeResult<'plan, usize> {
+    pub(super) fn count<'plan>(&mut self, least: MinSize) -> DecodeResult<'plan, usize> {
         let start = self.offset();
         let count = self.unsigned(32)? as usize;
         self.demand(count, least, start)?;
@@ -82,7 +82,7 @@ impl<'bytes> Input<'bytes> {
     }
 
     /// Checks that the input and the size limit have space for `count` times `least`.
-    pub fn demand<'plan>(
+    pub(super) fn demand<'plan>(
         &self,
         count: usize,
         least: MinSize,
@@ -100,7 +100,7 @@ impl<'bytes> Input<'bytes> {
         Ok(())
     }
 
-    pub fn unsigned<'plan>(&mut self, bits: u32) -> DecodeResult<'plan, u64> {
+    pub(super) fn unsigned<'plan>(&mut self, bits: u32) -> DecodeResult<'plan, u64> {
         if let [byte @ 0..0x80, rest @ ..] = self.rest {
             self.rest = rest;
             return Ok(u64::from(*byte));
@@ -111,7 +111,7 @@ impl<'bytes> Input<'bytes> {
         Ok(value)
     }
 
-    pub fn signed<'plan>(&mut self, bits: u32) -> DecodeResult<'plan, i64> {
+    pub(super) fn signed<'plan>(&mut self, bits: u32) -> DecodeResult<'plan, i64> {
         let (value, length) =
             read_signed(self.rest, bits).map_err(|error| self.not_a_number(error, bits))?;
         self.rest = &self.rest[length..];
@@ -136,19 +136,19 @@ impl<'bytes> Input<'bytes> {
         }
     }
 
-    pub fn byte<'plan>(&mut self) -> DecodeResult<'plan, u8> {
+    pub(super) fn byte<'plan>(&mut self) -> DecodeResult<'plan, u8> {
         let (byte, rest) = self.rest.split_first().ok_or_else(|| self.ended())?;
         self.rest = rest;
         Ok(*byte)
     }
 
-    pub fn array<'plan, const N: usize>(&mut self) -> DecodeResult<'plan, [u8; N]> {
+    pub(super) fn array<'plan, const N: usize>(&mut self) -> DecodeResult<'plan, [u8; N]> {
         let (array, rest) = self.rest.split_first_chunk().ok_or_else(|| self.ended())?;
         self.rest = rest;
         Ok(*array)
     }
 
-    pub fn take<'plan>(&mut self, length: usize) -> DecodeResult<'plan, &'bytes [u8]> {
+    pub(super) fn take<'plan>(&mut self, length: usize) -> DecodeResult<'plan, &'bytes [u8]> {
         let (taken, rest) = self
             .rest
             .split_at_checked(length)
@@ -158,14 +158,14 @@ impl<'bytes> Input<'bytes> {
     }
 
     /// Counts `bytes` against the limit, in the units of `payload::value_bytes`.
-    pub fn spend<'plan>(&mut self, bytes: usize) -> DecodeResult<'plan, ()> {
+    pub(super) fn spend<'plan>(&mut self, bytes: usize) -> DecodeResult<'plan, ()> {
         let left = self.counted_left.checked_sub(bytes);
         self.counted_left = left.ok_or_else(|| self.stop(Reason::TooLarge))?;
         Ok(())
     }
 
     /// Charges an upcoming allocation to the memory budget.
-    pub fn allocate<'plan>(&mut self, bytes: usize) -> DecodeResult<'plan, ()> {
+    pub(super) fn allocate<'plan>(&mut self, bytes: usize) -> DecodeResult<'plan, ()> {
         let left = self.memory_left.checked_sub(allocation(bytes));
         self.memory_left = left.ok_or_else(|| self.stop(Reason::TooMuchMemory))?;
         Ok(())

@@ -46,20 +46,20 @@ impl<'plan, W> LocatedError<'plan, W> {
     /// Creates an error at the current value. It is boxed to keep the results of rarely failing
     /// functions small.
     #[cold]
-    pub fn here(what: W) -> Box<Self> {
+    pub(super) fn here(what: W) -> Box<Self> {
         let steps = Vec::new();
         Box::new(Self { what, steps })
     }
 
     /// Adds the step from the enclosing value.
     #[cold]
-    pub fn within(mut self: Box<Self>, step: Step<'plan>) -> Box<Self> {
+    pub(super) fn within(mut self: Box<Self>, step: Step<'plan>) -> Box<Self> {
         self.steps.push(step);
         self
     }
 
     /// Formats the location, for example `argument order, field items, element 3`.
-    pub fn place(&self, part: &str) -> String {
+    pub(super) fn place(&self, part: &str) -> String {
         let mut place = name_of(part);
         for step in self.steps.iter().rev() {
             place.push_str(", ");

@@ -101,12 +101,12 @@ pub(super) const fn allocation(bytes: usize) -> usize {
 }
 
 impl Plan {
-    pub fn of(shape: &Shape) -> Self {
+    pub(super) fn of(shape: &Shape) -> Self {
         plan(shape).0
     }
 
     /// Returns the WIT name of the type's kind, for error messages.
-    pub fn kind(&self) -> &'static str {
+    pub(super) fn kind(&self) -> &'static str {
         match self {
             Plan::Bool => "bool",
             Plan::S8 => "s8",

@@ -109,7 +109,7 @@ impl Fault {
     }
 
     /// Converts the fault into an error located in the given message part.
-    pub fn in_part(self, part: &str) -> NotAValue {
+    pub(super) fn in_part(self, part: &str) -> NotAValue {
         self.in_value(&name_of(part))
     }
 
@@ -126,7 +126,7 @@ impl Fault {
 
 impl Reader {
     /// Returns the structure of `ty`.
-    pub fn read(&mut self, ty: &Type) -> Result<Shape, Fault> {
+    pub(super) fn read(&mut self, ty: &Type) -> Result<Shape, Fault> {
         self.spend(0)?;
         Ok(match ty {
             Type::Bool => Shape::Bool,

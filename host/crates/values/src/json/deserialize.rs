@@ -25,7 +25,7 @@ pub(super) struct ParseState {
 impl ParseState {
     /// Creates a parse that stores at most `bytes_max` bytes of values, as counted by
     /// [`value_bytes`].
-    pub fn new(bytes_max: usize) -> Self {
+    pub(super) fn new(bytes_max: usize) -> Self {
         Self {
             bytes: Cell::new(0),
             bytes_max,
@@ -34,17 +34,17 @@ impl ParseState {
     }
 
     /// Returns the size of the values so far.
-    pub fn bytes(&self) -> usize {
+    pub(super) fn bytes(&self) -> usize {
         self.bytes.get()
     }
 
     /// Returns whether the limit is exceeded. Further values are then only counted.
-    pub fn is_over(&self) -> bool {
+    pub(super) fn is_over(&self) -> bool {
         self.bytes() > self.bytes_max
     }
 
     /// Takes the first error. It is stored here because `serde` would lose its location.
-    pub fn wrong(&self) -> Option<JsonError> {
+    pub(super) fn wrong(&self) -> Option<JsonError> {
         self.wrong.borrow_mut().take()
     }
 
@@ -64,7 +64,7 @@ pub(super) struct ValueSeed<'a> {
 }
 
 impl<'a> ValueSeed<'a> {
-    pub fn new(shape: &'a Shape, path: &'a Path<'a>, reading: &'a ParseState) -> Self {
+    pub(super) fn new(shape: &'a Shape, path: &'a Path<'a>, reading: &'a ParseState) -> Self {
         Self {
             shape,
             path,

@@ -8,7 +8,7 @@ use crate::cli::output::{self, Style};
 const CHARACTERS_MAX: usize = 160;
 
 /// Formats the dump, one item per line.
-pub fn text(dump: &Dump, style: Style) -> String {
+pub(super) fn text(dump: &Dump, style: Style) -> String {
     let mut lines = Vec::new();
     for service in &dump.services {
         if !lines.is_empty() {

@@ -1,7 +1,7 @@
 //! Adapter that runs the Raft crate's own tests against the component. Each seed must behave as it
 //! does natively.
 
-pub use bookshop_replica::wit::{
+pub(super) use bookshop_replica::wit::{
     Action, Boot, ChangeKind, ChangeProposal, Changed, Entry, EntryKind, Event, HardState,
     MemberChange, Members, Message, MessageKind, Output, Proposal, Role, Save, Snapshot, Standing,
     Status, TermRun,
@@ -14,32 +14,32 @@ use bookshop_replica::window::Window;
 use std::cell::RefCell;
 
 /// The host's log.
-pub trait Log {
+pub(super) trait Log {
     fn entries(&self, low: u64, high: u64, bytes_max: u64) -> Vec<Entry>;
     fn snapshot(&self) -> Snapshot;
 }
 
 /// One replica.
-pub struct Replica<L> {
+pub(super) struct Replica<L> {
     instance: RefCell<Instance>,
     log: L,
 }
 
 impl Replica<Shared> {
-    pub fn start(boot: &Boot, log: Shared) -> (Self, Output) {
+    pub(super) fn start(boot: &Boot, log: Shared) -> (Self, Output) {
         let engines = Engines::new().unwrap();
         let (instance, output) = engines.start(window(&log), boot).unwrap();
         let instance = RefCell::new(instance);
         (Self { instance, log }, output)
     }
 
-    pub fn step(&mut self, now_ms: u64, events: Vec<Event>) -> Output {
+    pub(super) fn step(&mut self, now_ms: u64, events: Vec<Event>) -> Output {
         let instance = self.instance.get_mut();
         *instance.window_mut() = window(&self.log);
         instance.step(now_ms, &events).unwrap()
     }
 
-    pub fn status(&self) -> Status {
+    pub(super) fn status(&self) -> Status {
         self.instance.borrow_mut().status().unwrap()
     }
 }

@@ -9,7 +9,7 @@ use wasmtime::component::Val;
 
 /// Parses an array in parameter order, or an object keyed by parameter name. An empty body means no
 /// arguments.
-pub fn arguments(found: &ResolvedFunction<'_>, body: &[u8]) -> Result<Vec<Val>, ApiError> {
+pub(super) fn arguments(found: &ResolvedFunction<'_>, body: &[u8]) -> Result<Vec<Val>, ApiError> {
     let function = &found.function;
     let parameters = function.types.arguments.parts();
     let limit = found.slot.service.config.limits.arguments_bytes;
@@ -55,12 +55,12 @@ pub fn arguments(found: &ResolvedFunction<'_>, body: &[u8]) -> Result<Vec<Val>, 
 
 /// A response body.
 #[derive(Serialize)]
-pub struct Outcome<'a> {
+pub(super) struct Outcome<'a> {
     result: Option<ShapedValue<'a>>,
 }
 
 /// Returns the single result, or null.
-pub fn result<'a>(found: &'a ResolvedFunction<'_>, results: &'a [Val]) -> Outcome<'a> {
+pub(super) fn result<'a>(found: &'a ResolvedFunction<'_>, results: &'a [Val]) -> Outcome<'a> {
     let result = found.function.types.results.parts().iter().zip(results);
     let mut result = result.map(|((_, shape), value)| ShapedValue::new(value, shape));
     Outcome {

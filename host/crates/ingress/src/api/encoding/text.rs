@@ -11,7 +11,7 @@ use wasmtime::component::{Val, wasm_wave::parser::ParserError};
 ///
 /// # Errors
 /// The input is not valid WAVE, or does not match the type.
-pub fn read(ty: &Type, text: &str) -> wasmtime::Result<Val> {
+pub(super) fn read(ty: &Type, text: &str) -> wasmtime::Result<Val> {
     match plain(ty, text) {
         Ok(Some(plain)) => Val::from_wave(ty, &plain),
         // Let the standard parser report any error.
@@ -97,7 +97,7 @@ fn find(ty: &Type, node: &Node, source: &str, places: &mut Vec<(Range<usize>, Ve
 
 /// Converts a value for display.
 #[must_use]
-pub fn shown(value: &Val) -> Val {
+pub(super) fn shown(value: &Val) -> Val {
     let all = |values: &[Val]| values.iter().map(shown).collect();
     let payload = |value: &Option<Box<Val>>| value.as_deref().map(|value| Box::new(shown(value)));
     match value {

@@ -11,7 +11,7 @@ use http_body_util::Full;
 use wasmtime::component::Val;
 
 /// Decodes values that were encoded with the function's own types.
-pub fn arguments(
+pub(super) fn arguments(
     found: &ResolvedFunction<'_>,
     headers: &HeaderMap,
     body: &[u8],
@@ -46,7 +46,7 @@ pub fn arguments(
 }
 
 /// Builds the response with `results` and their type hash.
-pub fn response(
+pub(super) fn response(
     found: &ResolvedFunction<'_>,
     results: &[Val],
 ) -> Result<Response<Full<Bytes>>, ApiError> {

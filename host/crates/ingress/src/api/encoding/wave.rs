@@ -18,7 +18,7 @@ struct Arguments {
 }
 
 /// Parses one string per parameter.
-pub fn arguments(found: &ResolvedFunction<'_>, body: &[u8]) -> Result<Vec<Val>, ApiError> {
+pub(super) fn arguments(found: &ResolvedFunction<'_>, body: &[u8]) -> Result<Vec<Val>, ApiError> {
     let Arguments { arguments } = serde_json::from_slice(body).map_err(|error| {
         ApiError::Malformed(format!(
             "the body is not {{\"arguments\": [\"WAVE text\", …]}}: {error}"
@@ -45,7 +45,7 @@ pub fn arguments(found: &ResolvedFunction<'_>, body: &[u8]) -> Result<Vec<Val>, 
 }
 
 /// Returns the results as both WAVE and JSON.
-pub fn results(found: &ResolvedFunction<'_>, results: &[Val]) -> Result<Value, ApiError> {
+pub(super) fn results(found: &ResolvedFunction<'_>, results: &[Val]) -> Result<Value, ApiError> {
     let result = |(ty, value): (wasmtime::component::types::Type, &Val)| {
         let wave = text::shown(value).to_wave().map_err(|error| {
             found.incompatible(format!("the result cannot be written as WAVE: {error:#}"))

@@ -51,7 +51,7 @@ fn client(service: &Arc<Service>) -> Arc<Client> {
 
 /// Sends a request whose host and port are granted, and returns the response once its head has
 /// arrived. Logs failures.
-pub async fn send(
+pub(super) async fn send(
     service: &Arc<Service>,
     mut request: Request<WasiBody>,
     options: RequestOptions,

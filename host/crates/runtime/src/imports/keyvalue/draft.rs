@@ -167,7 +167,7 @@ impl batch::Host for CallState {
 ///
 /// # Errors
 /// Fails only on a host bug: an interface was added twice.
-pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
+pub(super) fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     store::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)?;
     atomics::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)?;
     batch::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)

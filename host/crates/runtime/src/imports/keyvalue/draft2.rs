@@ -33,7 +33,7 @@ use generated::wasi::keyvalue::{atomics, batch, store};
 use store::Error;
 
 /// A failed compare-and-swap.
-pub enum CasFailure {
+pub(super) enum CasFailure {
     /// The store operation failed.
     Fault(Fault),
     /// The value has changed since it was read.
@@ -201,7 +201,7 @@ impl batch::Host for CallState {
 ///
 /// # Errors
 /// Fails only on a host bug: an interface was added twice.
-pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
+pub(super) fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     store::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)?;
     atomics::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)?;
     batch::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)

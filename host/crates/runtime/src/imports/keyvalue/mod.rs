@@ -16,6 +16,7 @@ mod state_bucket;
 mod store_bucket;
 
 /// An open bucket.
+#[allow(unreachable_pub, reason = "the generated bindings re-export it")]
 pub struct Bucket {
     place: BucketBackend,
     /// The cursor returned with the last page, and the first key of the next page.
@@ -32,6 +33,7 @@ enum BucketBackend {
 }
 
 /// A pending compare-and-swap, with the value that was read.
+#[allow(unreachable_pub, reason = "the generated bindings re-export it")]
 pub struct Cas {
     place: BucketBackend,
     key: String,
@@ -39,7 +41,7 @@ pub struct Cas {
 }
 
 /// A failed key-value operation.
-pub enum Fault {
+pub(super) enum Fault {
     /// No bucket has this name.
     NoSuchStore,
     /// The component is not allowed to perform the operation.
@@ -171,7 +173,7 @@ impl CallState {
 ///
 /// # Errors
 /// Fails only on a host bug: an interface was added twice.
-pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
+pub(super) fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     draft::add_to_linker(linker)?;
     draft2::add_to_linker(linker)
 }

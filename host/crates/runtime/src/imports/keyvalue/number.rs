@@ -5,7 +5,7 @@ use std::fmt::Display;
 use std::str::FromStr;
 
 /// Adds `by` to a stored value. A missing value counts as 0.
-pub fn sum<N>(value: Option<&[u8]>, by: N) -> Result<N, Fault>
+pub(super) fn sum<N>(value: Option<&[u8]>, by: N) -> Result<N, Fault>
 where
     N: FromStr + Display + Copy + Into<i128> + TryFrom<i128>,
 {

@@ -24,7 +24,7 @@ const END: u8 = 0;
 
 /// The key prefix of one bucket.
 #[derive(Debug, Clone)]
-pub struct Prefix(Vec<u8>);
+pub(super) struct Prefix(Vec<u8>);
 
 impl Prefix {
     /// Returns `None` if `name` is not a valid bucket name.
@@ -75,14 +75,14 @@ impl From<StorageRefusal> for Fault {
 
 /// Hashes a key into a cursor. Among a million keys, the chance that another has the same hash is
 /// about one in four billion.
-pub fn mark(key: &[u8]) -> u64 {
+pub(super) fn mark(key: &[u8]) -> u64 {
     let mut digits = [0; 8];
     digits.copy_from_slice(&Sha256::digest(key)[..8]);
     MARKS | (u64::from_be_bytes(digits) & (MARKS - 1))
 }
 
 /// One page of a bucket's keys.
-pub struct Page {
+pub(super) struct Page {
     /// The keys on this page.
     pub keys: Vec<String>,
     /// The first key of the next page, in its stored form.

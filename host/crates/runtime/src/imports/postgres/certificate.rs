@@ -18,7 +18,7 @@ use x509_parser::x509::X509Version;
 
 /// The checks that a certificate must pass.
 #[derive(Debug)]
-pub enum Verification {
+pub(super) enum Verification {
     /// No checks.
     None,
     /// The certificate must be one of these roots, or be issued by one.
@@ -29,7 +29,7 @@ pub enum Verification {
 
 /// The verifier for rustls.
 #[derive(Debug)]
-pub struct Verifier {
+pub(super) struct Verifier {
     /// The checks to perform.
     pub verification: Verification,
     /// The accepted signature algorithms.

@@ -33,7 +33,7 @@ const IN_FAILED_TRANSACTION: &str = "25P02";
 const ENDING_GRACE: Duration = Duration::from_millis(100);
 
 /// A connection. Dropping it rolls back its transaction and cancels its running statement.
-pub struct Connection {
+pub(super) struct Connection {
     /// `None` only during the drop.
     session: Option<Session>,
     database: Arc<Database>,
@@ -52,7 +52,7 @@ impl Connection {
     ///
     /// # Errors
     /// A human-readable description of the failure.
-    pub async fn open(database: &Arc<Database>) -> Result<Self, String> {
+    pub(super) async fn open(database: &Arc<Database>) -> Result<Self, String> {
         Ok(Self {
             session: Some(database.connect().await?),
             database: Arc::clone(database),
@@ -65,13 +65,13 @@ impl Connection {
     }
 
     /// Returns whether another call may reuse the connection.
-    pub fn is_free(&self) -> bool {
+    pub(super) fn is_free(&self) -> bool {
         self.is_clean && !self.is_demoted && self.status() == Some(Status::Idle)
     }
 
     /// Returns whether the server rejected a write as read-only. After a failover, new connections
     /// may reach the new primary.
-    pub fn is_demoted(&self) -> bool {
+    pub(crate) fn is_demoted(&self) -> bool {
         self.is_demoted
     }
 
@@ -79,7 +79,7 @@ impl Connection {
     ///
     /// # Errors
     /// The connection is unusable. Nothing was executed.
-    pub async fn begin(&mut self, first: Option<&str>) -> Result<(), Fault> {
+    pub(super) async fn begin(&mut self, first: Option<&str>) -> Result<(), Fault> {
         let target = self.database.address.options.target;
         // A server can become read-only while its sessions stay open. `SHOW` takes no snapshot, so
         // `SET TRANSACTION` may still follow.
@@ -104,13 +104,17 @@ impl Connection {
     }
 
     /// Runs a statement in the open transaction.
-    pub async fn run(&mut self, text: &str, parameters: &[Value]) -> Result<Outcome, Error> {
+    pub(super) async fn run(&mut self, text: &str, parameters: &[Value]) -> Result<Outcome, Error> {
         let description = self.describe(text, parameters).await?;
         self.execute(&description, parameters).await
     }
 
     /// Runs the only statement of the open transaction, and ends the transaction.
-    pub async fn run_alone(&mut self, text: &str, parameters: &[Value]) -> Result<Outcome, Error> {
+    pub(crate) async fn run_alone(
+        &mut self,
+        text: &str,
+        parameters: &[Value],
+    ) -> Result<Outcome, Error> {
         let description = match self.describe(text, parameters).await {
             Ok(description) => description,
             Err(error) => {
@@ -143,7 +147,7 @@ impl Connection {
     }
 
     /// Commits the open transaction. The transaction ends even if this fails.
-    pub async fn commit(&mut self) -> Result<(), Error> {
+    pub(super) async fn commit(&mut self) -> Result<(), Error> {
         if self.open_status()? == Status::Failed {
             // The server would roll back and report success.
             self.rollback().await;
@@ -159,7 +163,7 @@ impl Connection {
 
     /// Rolls back the open transaction. If that fails, the connection is not reused, and closing it
     /// also rolls back.
-    pub async fn rollback(&mut self) {
+    pub(super) async fn rollback(&mut self) {
         // Closing a demoted connection inside its transaction makes a pooler give up the server
         // session as well.
         if self.open_status().is_ok() && !self.is_demoted {

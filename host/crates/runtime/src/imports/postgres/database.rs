@@ -30,7 +30,7 @@ const CANCEL_WAIT: Duration = Duration::from_millis(500);
 const REJECTED: &str = "28000";
 
 /// A database and the state needed to connect to it.
-pub struct Database {
+pub(super) struct Database {
     /// The servers and credentials.
     pub address: Address,
     /// Socket addresses that a server's name must not resolve to.
@@ -41,7 +41,7 @@ pub struct Database {
 }
 
 /// An authenticated session.
-pub struct Session {
+pub(super) struct Session {
     /// The session's connection.
     pub wire: Wire,
     /// Cancel requests go to this address, even if the server's name now resolves to another.
@@ -69,7 +69,7 @@ impl Drop for Attempt<'_> {
 
 impl Database {
     /// Creates the handle without connecting.
-    pub fn new(address: Address, closed: Arc<[SocketAddr]>, os: Os) -> Self {
+    pub(super) fn new(address: Address, closed: Arc<[SocketAddr]>, os: Os) -> Self {
         Self {
             avoided_until: Mutex::new(vec![Duration::ZERO; address.servers.len()]),
             address,
@@ -79,7 +79,7 @@ impl Database {
     }
 
     /// Returns the maximum time needed to try each server once.
-    pub fn connect_max(&self) -> Duration {
+    pub(crate) fn connect_max(&self) -> Duration {
         let servers = u32::try_from(self.address.servers.len()).unwrap_or(u32::MAX);
         self.server_max().saturating_mul(servers)
     }
@@ -88,7 +88,7 @@ impl Database {
     ///
     /// # Errors
     /// A human-readable description of each server's failure.
-    pub async fn connect(&self) -> Result<Session, String> {
+    pub(super) async fn connect(&self) -> Result<Session, String> {
         let target = self.address.options.target;
         let (mut failures, mut fallback) = (Vec::new(), None);
         for index in self.order() {
@@ -122,7 +122,7 @@ impl Database {
     ///
     /// The session stays open during cancellation, because a pooler only forwards cancel requests
     /// of connected clients.
-    pub async fn cancel(self: Arc<Self>, mut session: Session, grace: Duration) {
+    pub(crate) async fn cancel(self: Arc<Self>, mut session: Session, grace: Duration) {
         let clock = self.os.clock.as_ref();
         let mut wait = grace;
         for _ in 0..CANCEL_ATTEMPTS {
@@ -249,7 +249,7 @@ async fn fits(wire: &mut Wire, target: Target) -> Result<bool, Fault> {
 }
 
 /// Describes a server that does not match `target`.
-pub fn misfit(target: Target) -> &'static str {
+pub(super) fn misfit(target: Target) -> &'static str {
     match target {
         Target::ReadWrite => "is read-only, and the address has target_session_attrs=read-write",
         Target::ReadOnly => "is not read-only, and the address has target_session_attrs=read-only",

@@ -16,7 +16,7 @@ const APPLICATION: &str = "bookshop-host";
 
 /// Identifies a session in a cancel request.
 #[derive(Clone, Copy, Default)]
-pub struct CancelKey {
+pub(super) struct CancelKey {
     /// The server process.
     pub process: i32,
     /// Proves that the request comes from the session's client.
@@ -24,7 +24,7 @@ pub struct CancelKey {
 }
 
 /// Returns the initial settings of every session for an address.
-pub fn settings(options: &Options) -> [(&'static str, &str); 2] {
+pub(super) fn settings(options: &Options) -> [(&'static str, &str); 2] {
     let application = options.application.as_deref().unwrap_or(APPLICATION);
     [
         ("client_encoding", "UTF8"),
@@ -33,7 +33,7 @@ pub fn settings(options: &Options) -> [(&'static str, &str); 2] {
 }
 
 /// Logs in. `certificate_digest` is the channel binding data of a connection with TLS.
-pub async fn log_in(
+pub(super) async fn log_in(
     wire: &mut Wire,
     options: &Options,
     certificate_digest: Option<Vec<u8>>,

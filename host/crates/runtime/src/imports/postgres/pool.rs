@@ -52,7 +52,7 @@ impl Manager for Connector {
 
 /// A borrowed connection. On drop it returns to the pool if it is idle and reset, and is closed
 /// otherwise.
-pub struct PooledConnection(Option<Object<Connector>>);
+pub(super) struct PooledConnection(Option<Object<Connector>>);
 
 impl Deref for PooledConnection {
     type Target = Connection;
@@ -90,7 +90,7 @@ impl Drop for PooledConnection {
 /// # Errors
 /// The database is not configured, its server is not granted or does not respond, or all
 /// connections are in use.
-pub async fn begin(
+pub(super) async fn begin(
     service: &Service,
     name: &str,
     first: Option<&str>,

@@ -8,7 +8,7 @@ use super::Error;
 
 /// The context in which a statement runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum StatementContext {
+pub(super) enum StatementContext {
     /// Outside an explicit transaction.
     Alone,
     /// In a transaction.
@@ -19,7 +19,7 @@ pub enum StatementContext {
 ///
 /// # Errors
 /// [`Error::Invalid`], with a hint about the alternative.
-pub fn check(text: &str, place: StatementContext) -> Result<(), Error> {
+pub(super) fn check(text: &str, place: StatementContext) -> Result<(), Error> {
     if text.contains('\0') {
         return Err(Error::Invalid(
             "the statement contains a NUL byte; pass values as parameters".into(),

@@ -24,11 +24,11 @@ use x509_parser::oid_registry::{
 use x509_parser::parse_x509_certificate;
 
 /// Hint appended to a handshake error.
-pub const REMEDY: &str = "to trust a private CA or a self-signed certificate, set its file with ?sslrootcert= in the address or with SSL_CERT_FILE in the environment of this host; ?sslmode=disable connects without TLS";
+pub(super) const REMEDY: &str = "to trust a private CA or a self-signed certificate, set its file with ?sslrootcert= in the address or with SSL_CERT_FILE in the environment of this host; ?sslmode=disable connects without TLS";
 
 /// TLS settings for connections to one server.
 #[derive(Clone)]
-pub struct Tls {
+pub(super) struct Tls {
     config: Arc<ClientConfig>,
     name: ServerName<'static>,
     is_direct: bool,
@@ -40,7 +40,11 @@ impl Tls {
     ///
     /// # Errors
     /// A problem with a file, worded to follow the server's name.
-    pub fn verified(server: &Server, options: &Options, disk: &dyn Disk) -> Result<Self, String> {
+    pub(super) fn verified(
+        server: &Server,
+        options: &Options,
+        disk: &dyn Disk,
+    ) -> Result<Self, String> {
         let verification = match &options.root_file {
             None => Verification::Full(trust::certificates().to_vec()),
             Some(file) => {
@@ -64,7 +68,7 @@ impl Tls {
 
     /// Accepts any certificate. Only for a server on this machine, which could also be used without
     /// TLS.
-    pub fn unverified(server: &Server, options: &Options) -> Result<Self, String> {
+    pub(crate) fn unverified(server: &Server, options: &Options) -> Result<Self, String> {
         Self::new(server, options, Verification::None, None)
     }
 
@@ -105,7 +109,7 @@ impl Tls {
 
     /// Secures a new connection. Also returns the data that binds a login to the server's
     /// certificate (RFC 5929).
-    pub async fn connect(
+    pub(super) async fn connect(
         &self,
         mut stream: TcpStream,
     ) -> io::Result<(Box<dyn Stream>, Option<Vec<u8>>)> {

@@ -33,7 +33,7 @@ const BINARY: [Type; 12] = [
 
 /// The parameters and columns of a statement, as the server describes them.
 #[derive(Default)]
-pub struct Description {
+pub(super) struct Description {
     parameters: Vec<Oid>,
     columns: Vec<Column>,
 }
@@ -49,7 +49,7 @@ struct Column {
 
 impl Description {
     /// Records a message that describes parameters or columns, and ignores other messages.
-    pub fn read(&mut self, message: &Message) -> io::Result<()> {
+    pub(super) fn read(&mut self, message: &Message) -> io::Result<()> {
         match message {
             Message::ParameterDescription(body) => self.parameters = body.parameters().collect()?,
             Message::RowDescription(body) => {
@@ -71,7 +71,7 @@ impl Description {
     ///
     /// # Errors
     /// A human-readable description of the mismatch.
-    pub fn check(&self, parameters: &[Value]) -> Result<(), String> {
+    pub(super) fn check(&self, parameters: &[Value]) -> Result<(), String> {
         if self.parameters.len() != parameters.len() {
             return Err(format!(
                 "the statement has {} parameters, and {} values were given",
@@ -96,7 +96,7 @@ impl Description {
     ///
     /// # Errors
     /// The row does not match this description.
-    pub fn row(&self, row: &DataRowBody) -> io::Result<Vec<Value>> {
+    pub(super) fn row(&self, row: &DataRowBody) -> io::Result<Vec<Value>> {
         let mut ranges = row.ranges();
         let value = |column: &Column| {
             let value = ranges.next()?.and_then(|range| match range {
@@ -114,7 +114,7 @@ impl Description {
     }
 
     /// Returns the column names.
-    pub fn into_names(self) -> Vec<String> {
+    pub(crate) fn into_names(self) -> Vec<String> {
         self.columns.into_iter().map(|column| column.name).collect()
     }
 }
@@ -130,7 +130,11 @@ impl Column {
 
 /// Writes the `Bind` message for the unnamed statement, with parameters that [`Description::check`]
 /// has accepted.
-pub fn bind(description: &Description, parameters: &[Value], out: &mut BytesMut) -> io::Result<()> {
+pub(super) fn bind(
+    description: &Description,
+    parameters: &[Value],
+    out: &mut BytesMut,
+) -> io::Result<()> {
     let formats = parameters
         .iter()
         .map(|value| i16::from(matches!(value, Value::Bytes(_))));

@@ -12,19 +12,19 @@ use std::{fmt, io, mem};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 /// Maximum size of one statement's rows, as specified by the interface. Also limits each message.
-pub const ROWS_BYTES_MAX: usize = 16 << 20;
+pub(crate) const ROWS_BYTES_MAX: usize = 16 << 20;
 const READ_BYTES: usize = 8 << 10;
 
 /// SQLSTATE prefixes of errors that end the session or leave the outcome unknown.
 const ENDED: [&str; 3] = ["08", "57P", "40003"];
 
 /// A connection, with or without TLS.
-pub trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
+pub(super) trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
 
 impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
 
 /// Why a request failed.
-pub enum Fault {
+pub(super) enum Fault {
     /// The parameters do not match the statement, which was not executed.
     Invalid(String),
     /// The server rejected the request. The session remains usable.
@@ -40,7 +40,7 @@ pub enum Fault {
 impl Fault {
     /// Converts to the error for a component. `maybe_executed` is whether the server may have
     /// received something to execute.
-    pub fn into_error(self, maybe_executed: bool) -> Error {
+    pub(super) fn into_error(self, maybe_executed: bool) -> Error {
         match self {
             Self::Invalid(message) => Error::Invalid(message),
             Self::Refused(refusal) => Error::Refused(refusal),
@@ -76,7 +76,7 @@ impl From<io::Error> for Fault {
 
 /// The transaction status in the latest `ReadyForQuery`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Status {
+pub(super) enum Status {
     /// No transaction is open.
     Idle,
     /// A transaction is open.
@@ -86,7 +86,7 @@ pub enum Status {
 }
 
 /// One connection.
-pub struct Wire {
+pub(super) struct Wire {
     stream: Box<dyn Stream>,
     input: BytesMut,
     /// Messages that the next [`flush`](Self::flush) sends.
@@ -99,7 +99,7 @@ pub struct Wire {
 
 impl Wire {
     /// Wraps a new connection. The login counts as its first request.
-    pub fn new(stream: Box<dyn Stream>) -> Self {
+    pub(super) fn new(stream: Box<dyn Stream>) -> Self {
         Self {
             stream,
             input: BytesMut::new(),
@@ -112,29 +112,29 @@ impl Wire {
 
     /// Returns the transaction status, or `None` if the connection is closed or a reply is
     /// outstanding.
-    pub fn status(&self) -> Option<Status> {
+    pub(super) fn status(&self) -> Option<Status> {
         (!self.is_closed && self.unanswered == 0).then_some(self.status)
     }
 
     /// Returns whether the server may still be working on a request.
-    pub fn is_busy(&self) -> bool {
+    pub(super) fn is_busy(&self) -> bool {
         !self.is_closed && self.unanswered > 0
     }
 
     /// Queues a simple query.
-    pub fn query(&mut self, text: &str) -> io::Result<()> {
+    pub(super) fn query(&mut self, text: &str) -> io::Result<()> {
         self.unanswered += 1;
         frontend::query(text, &mut self.output)
     }
 
     /// Ends the queued extended-protocol messages as one request.
-    pub fn sync(&mut self) {
+    pub(super) fn sync(&mut self) {
         self.unanswered += 1;
         frontend::sync(&mut self.output);
     }
 
     /// Sends everything that is queued, in one write.
-    pub async fn flush(&mut self) -> io::Result<()> {
+    pub(super) async fn flush(&mut self) -> io::Result<()> {
         let output = mem::take(&mut self.output);
         let mut sent = self.stream.write_all(&output).await;
         if sent.is_ok() {
@@ -146,7 +146,7 @@ impl Wire {
 
     /// Returns the next message of the current reply, or `None` at its end. After
     /// [`Fault::Refused`], the reply has also been read completely.
-    pub async fn next(&mut self) -> Result<Option<Message>, Fault> {
+    pub(super) async fn next(&mut self) -> Result<Option<Message>, Fault> {
         let mut refused = None;
         loop {
             let message = match self.receive().await {
@@ -176,7 +176,7 @@ impl Wire {
 
     /// Reads the current reply to its end. Returns the first column of its last row, which is empty
     /// without rows.
-    pub async fn finish(&mut self) -> Result<Vec<u8>, Fault> {
+    pub(super) async fn finish(&mut self) -> Result<Vec<u8>, Fault> {
         let mut value = Vec::new();
         while let Some(message) = self.next().await? {
             if let Message::DataRow(row) = message
@@ -189,7 +189,7 @@ impl Wire {
     }
 
     /// Discards replies until none is outstanding or no more can be read.
-    pub async fn drain(&mut self) {
+    pub(super) async fn drain(&mut self) {
         while self.is_busy() && matches!(self.finish().await, Ok(_) | Err(Fault::Refused(_))) {}
     }
 

@@ -18,12 +18,12 @@ const PATIENCE: Duration = Duration::from_secs(20);
 const SOON: Duration = Duration::from_millis(20);
 
 /// Parses a host name.
-pub fn host(name: &str) -> HostName {
+pub(super) fn host(name: &str) -> HostName {
     name.parse().expect("a name")
 }
 
 /// Returns a configuration with three hosts and one replicated service.
-pub fn config(name: &str) -> Config {
+pub(super) fn config(name: &str) -> Config {
     let hosts: String = ["alpha", "beta", "gamma"]
         .iter()
         .enumerate()
@@ -50,14 +50,14 @@ fn folder(name: &str) -> PathBuf {
 }
 
 /// A cluster with certificates.
-pub struct Scene {
+pub(super) struct Scene {
     pub config: Arc<Config>,
     pub os: Os,
 }
 
 impl Scene {
     /// Creates the cluster. `name` is the test's name.
-    pub fn new(name: &str) -> Self {
+    pub(super) fn new(name: &str) -> Self {
         let (config, os) = (config(name), Os::real());
         prepare(&config, &os).expect("the directory is writable");
         Self {
@@ -67,13 +67,13 @@ impl Scene {
     }
 
     /// Starts a host on a free port.
-    pub async fn node(&self, name: &str) -> Node {
+    pub(super) async fn node(&self, name: &str) -> Node {
         self.node_at(name, SocketAddr::from(([127, 0, 0, 1], 0)))
             .await
     }
 
     /// Starts a host on `address`.
-    pub async fn node_at(&self, name: &str, address: SocketAddr) -> Node {
+    pub(crate) async fn node_at(&self, name: &str, address: SocketAddr) -> Node {
         let os = &self.os;
         let log = Log::new(name, Arc::clone(&os.clock));
         let name = host(name);
@@ -133,7 +133,7 @@ impl Scene {
     }
 
     /// Starts alpha and beta and waits until they are connected.
-    pub async fn pair(&self) -> (Node, Node) {
+    pub(super) async fn pair(&self) -> (Node, Node) {
         let (mut alpha, mut beta) = (self.node("alpha").await, self.node("beta").await);
         alpha.knows("beta", beta.address);
         beta.knows("alpha", alpha.address);
@@ -147,7 +147,11 @@ impl Scene {
     }
 
     /// Starts only a host's server for peer calls.
-    pub async fn serve(&self, name: &str, replicas: Option<Sources>) -> (SocketAddr, Task<()>) {
+    pub(super) async fn serve(
+        &self,
+        name: &str,
+        replicas: Option<Sources>,
+    ) -> (SocketAddr, Task<()>) {
         let os = self.os.clone();
         let log = Log::new(name, Arc::clone(&os.clock));
         let name = host(name);
@@ -190,7 +194,7 @@ impl Scene {
         (address, serving)
     }
 
-    pub fn credentials(&self, name: &HostName) -> Credentials {
+    pub(super) fn credentials(&self, name: &HostName) -> Credentials {
         let cluster = &self.config.cluster;
         Credentials::load(
             &cluster.certificates_folder(),
@@ -202,13 +206,13 @@ impl Scene {
     }
 
     /// Renews a host's certificate.
-    pub fn renew(&self, name: &str) {
+    pub(super) fn renew(&self, name: &str) {
         let renewed = self.registrar().renew(&self.identity(name), 1);
         renewed.expect("the CA key is present");
     }
 
     /// Revokes a host's certificate.
-    pub fn revoke(&self, name: &str) {
+    pub(super) fn revoke(&self, name: &str) {
         let revoked = self.registrar().revoke(&self.identity(name));
         assert!(revoked.expect("the CA key is present"));
     }
@@ -244,7 +248,7 @@ impl Dispatch for Nowhere {
 }
 
 /// A host's replica transport and the events that it received.
-pub struct Node {
+pub(super) struct Node {
     pub replicas: Arc<Replicas>,
     pub address: SocketAddr,
     pub peers: Arc<Peers>,
@@ -259,7 +263,7 @@ pub struct Node {
 
 impl Node {
     /// Sets a peer's address.
-    pub fn knows(&self, name: &str, address: SocketAddr) {
+    pub(crate) fn knows(&self, name: &str, address: SocketAddr) {
         let index = self
             .peers
             .find(name)
@@ -268,15 +272,15 @@ impl Node {
     }
 
     /// Returns the number of connections accepted so far.
-    pub fn connections(&self) -> usize {
+    pub(super) fn connections(&self) -> usize {
         self.connections.load(Ordering::Relaxed)
     }
 
-    pub fn is_connected(&self, name: &str) -> bool {
+    pub(super) fn is_connected(&self, name: &str) -> bool {
         self.replicas.is_connected(&host(name))
     }
 
-    pub fn send(&self, to: &str, lane: ReplicaLane, message: &[u8]) {
+    pub(super) fn send(&self, to: &str, lane: ReplicaLane, message: &[u8]) {
         let frame = Frame {
             service: "orders".into(),
             lane,
@@ -297,20 +301,20 @@ impl Node {
     }
 
     /// Returns the next event.
-    pub async fn next(&mut self) -> Incoming {
+    pub(super) async fn next(&mut self) -> Incoming {
         let next = bookshop_os::clock::timeout(self.clock.as_ref(), PATIENCE, self.arrived.recv());
         let next = next.await.expect("an event arrives in time");
         next.expect("the transport is running")
     }
 
     /// Returns the next event if it arrives soon.
-    pub async fn soon(&mut self) -> Option<Incoming> {
+    pub(super) async fn soon(&mut self) -> Option<Incoming> {
         let next = bookshop_os::clock::timeout(self.clock.as_ref(), SOON, self.arrived.recv());
         next.await.ok().flatten()
     }
 
     /// Returns the next message's body.
-    pub async fn body(&mut self) -> Bytes {
+    pub(super) async fn body(&mut self) -> Bytes {
         match self.next().await {
             Incoming::Message { service, body, .. } => {
                 assert_eq!(&*service, "orders");
@@ -321,7 +325,7 @@ impl Node {
     }
 
     /// Returns the next message's sender and body.
-    pub async fn message(&mut self) -> (String, Vec<u8>) {
+    pub(super) async fn message(&mut self) -> (String, Vec<u8>) {
         match self.next().await {
             Incoming::Message { from, body, .. } => (from.to_string(), body.to_vec()),
             other @ (Incoming::Connected(_) | Incoming::Lost(_)) => panic!("{other:?}"),
