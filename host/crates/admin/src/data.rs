@@ -31,7 +31,7 @@ struct History {
     /// The revision that last removed each service.
     removals: BTreeMap<String, u64>,
     /// The revision and cluster file that each unreachable host last ran, if known.
-    last_run: Option<BTreeMap<String, (u64, Config)>>,
+    last_run: BTreeMap<String, (u64, Config)>,
 }
 
 /// Queries all hosts, and the registry if there is one.
@@ -50,7 +50,7 @@ pub async fn show(admin: &Admin) -> Data {
     let history = history.unwrap_or_else(|| History {
         configs: vec![Config::clone(&admin.config)],
         removals: BTreeMap::new(),
-        last_run: None,
+        last_run: BTreeMap::new(),
     });
     let mut listed: BTreeMap<String, StoredService> = BTreeMap::new();
     for (age, config) in history.configs.iter().enumerate() {
@@ -106,7 +106,7 @@ async fn history(admin: &Admin, replicas: &Replicas) -> Result<Option<History>, 
     Ok((!configs.is_empty()).then(|| History {
         configs,
         removals: lifecycle.removals(),
-        last_run: Some(last_run),
+        last_run,
     }))
 }
 
@@ -125,13 +125,13 @@ fn holders(
     });
     let replicas: Vec<(String, bool)> = found.collect();
     let removed_in = history.removals.get(GroupName::service_of(group));
-    let may_have = |host: &&String| match &history.last_run {
-        Some(last_run) => last_run.get(*host).is_none_or(|(revision, config)| {
+    let may_have = |host: &&String| match history.last_run.get(*host) {
+        Some((revision, config)) => {
             let was_placed = Layout::of(config, group).is_some_and(|it| it.hosts.contains(host));
             was_placed && removed_in.is_none_or(|removed_in| removed_in <= revision)
-        }),
-        // Without the registry, a majority of hosts with no replica is the best evidence that the
-        // group does not exist.
+        }
+        // The host never reported a revision. A majority of hosts with no replica is then the best
+        // evidence that the group does not exist.
         None => !replicas.is_empty() || 2 * silent.clone().count() >= hosts.len(),
     };
     let mut holders: BTreeSet<String> = silent.clone().filter(may_have).cloned().collect();
@@ -143,4 +143,30 @@ fn holders(
             .map(|(host, _)| host.clone()),
     );
     exists.then_some(holders)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_majority_without_replicas_outweighs_a_host_that_never_reported() {
+        let hosts = ["alpha", "beta", "gamma"].map(String::from).into();
+        let history = History {
+            configs: Vec::new(),
+            removals: BTreeMap::new(),
+            last_run: BTreeMap::new(),
+        };
+        let holders = |reachable: &[&str]| {
+            let replicas = reachable
+                .iter()
+                .map(|host| ((*host).to_owned(), Vec::new()));
+            holders("carts", &hosts, &replicas.collect(), &history)
+        };
+        assert_eq!(holders(&["alpha", "beta"]), None);
+        assert_eq!(
+            holders(&["alpha"]),
+            Some(["beta", "gamma"].map(String::from).into())
+        );
+    }
 }
