@@ -9,7 +9,7 @@ use crate::totals::Totals;
 use keys::{Direction, Keys, prefix_end};
 
 /// Prefixes of expendable keys, in key order: purchase lists, and counts of books sold together.
-const EXPENDABLE: [&str; 2] = ["purchase/", "together/"];
+const EXPENDABLE: [&str; 2] = ["purchase/", "sold-together/"];
 
 /// Storage key that holds the last key of the previous window.
 const CURSOR: &[u8] = b"e";

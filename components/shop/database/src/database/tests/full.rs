@@ -73,7 +73,7 @@ fn expendable_keys_make_room_for_others() {
     assert!(!has(purchase(0)) && (1_980..2_000).all(|number| has(purchase(number))));
     (0..300).for_each(|number| set(&key(number)));
     assert!((0..300).all(|number| has(key(number))));
-    set("together/a/b");
+    set("sold-together/a/b");
     assert_eq!(
         open(&keys).status().keys,
         300,
