@@ -88,14 +88,15 @@ impl Scratch {
         inner.expire(now, EXPIRED_PER_PUT);
         inner.check(now, key, revision)?;
         let added = ENTRY_BYTES + key.len() + bytes.len();
-        let replaced = inner
-            .values
-            .get(key)
-            .map_or(0, |value| ENTRY_BYTES + key.len() + value.bytes.len());
-        if inner.bytes + added - replaced > self.bytes_max {
-            // Before giving up, remove all expired entries, however many there are.
+        let fits = |inner: &Inner| {
+            let old = inner.values.get(key);
+            let replaced = old.map_or(0, |value| ENTRY_BYTES + key.len() + value.bytes.len());
+            inner.bytes + added - replaced <= self.bytes_max
+        };
+        if !fits(&inner) {
+            // Remove every expired value before refusing.
             inner.expire(now, usize::MAX);
-            if inner.bytes + added > self.bytes_max + replaced {
+            if !fits(&inner) {
                 return Err(ScratchError::Full);
             }
         }
@@ -230,5 +231,25 @@ mod tests {
             scratch.put_if(NOW, &"k".repeat(257), None, vec![], TTL),
             Err(ScratchError::TooLarge)
         );
+    }
+
+    #[test]
+    fn the_expired_value_of_the_same_key_frees_its_space_once() {
+        let scratch = Scratch::new(5_000);
+        // The first four use up the removals of one `put_if`.
+        for (key, bytes, ttl) in [
+            ("a", 0, TTL),
+            ("b", 0, TTL),
+            ("c", 0, TTL),
+            ("d", 0, TTL),
+            ("old", 2_000, TTL * 2),
+            ("live", 2_000, TTL * 9),
+        ] {
+            scratch
+                .put_if(NOW, key, None, vec![0; bytes], ttl)
+                .expect("it fits");
+        }
+        let put = scratch.put_if(NOW + TTL * 2, "old", None, vec![0; 4_000], TTL);
+        assert_eq!(put, Err(ScratchError::Full));
     }
 }
