@@ -36,6 +36,8 @@ use rate::TokenBucket;
 const LOG_BYTES_MAX: usize = 4 << 20;
 /// Longer lines are truncated.
 const LINE_BYTES_MAX: usize = 8 << 10;
+/// How far past the end of a truncated line masking looks. Longer than any e-mail address.
+const MASK_MARGIN_BYTES: usize = 512;
 /// Maximum failures logged per second and service. The rest are only counted.
 const FAILURES_PER_SECOND: u32 = 20;
 
@@ -144,13 +146,12 @@ fn hear(record: &LogRecord) {
 }
 
 fn clean(message: &str) -> String {
-    let mut end = message.len().min(LINE_BYTES_MAX);
-    while !message.is_char_boundary(end) {
-        end -= 1;
-    }
-    let shown = masked(&message[..end]);
-    let mut text = console::visible(&shown, console::IN_LINE).into_owned();
-    if end < message.len() {
+    // Mask before truncating, because half a card number would not be recognised.
+    let scanned = &message[..message.floor_char_boundary(LINE_BYTES_MAX + MASK_MARGIN_BYTES)];
+    let shown = masked(scanned);
+    let end = shown.floor_char_boundary(LINE_BYTES_MAX);
+    let mut text = console::visible(&shown[..end], console::IN_LINE).into_owned();
+    if end < shown.len() || scanned.len() < message.len() {
         text.push('…');
     }
     text
@@ -231,5 +232,17 @@ impl ServiceLog {
         }
         let service = Some(&*self.service);
         self.log.line_with(level, service, message, fields.into());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_card_number_at_the_end_of_a_truncated_line_is_masked() {
+        let padding = "x".repeat(LINE_BYTES_MAX - 13);
+        let line = clean(&format!("{padding} 4111111111111111 {padding}"));
+        assert!(!line.contains("4111") && line.ends_with('…'));
     }
 }
