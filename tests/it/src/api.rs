@@ -4,5 +4,6 @@ mod callers;
 mod client;
 mod dispatch;
 mod formats;
-pub mod requests;
+pub mod raw_client;
+mod requests;
 mod slow_clients;

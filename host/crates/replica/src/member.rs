@@ -14,7 +14,7 @@ use super::event::{Action, Event};
 use super::group::Group;
 use super::identity::{Identity, Position};
 use super::mutant::Mutant;
-use super::role::{Role, RoleStatus};
+use super::role::RoleStatus;
 use super::roster::Roster;
 use super::time::ClockReading;
 use super::wit;
@@ -29,12 +29,14 @@ mod boot;
 mod event_batch;
 mod install;
 mod io;
+mod leadership;
 mod members;
 mod persistence;
 mod reads;
 mod record;
 
 use event_batch::EventBatch;
+use leadership::TermStart;
 use persistence::Saves;
 use reads::ReadRequester;
 
@@ -64,8 +66,7 @@ pub struct Member<C> {
     seed: u64,
     news: EventBatch,
     standing: wit::Standing,
-    /// On a leader, the first entry of its term. The leader serves once that entry is applied.
-    first_own: Option<u64>,
+    term_start: TermStart,
     told: RoleStatus,
     saves: Saves,
     /// Readers whose read index request has not been passed to Raft yet.
@@ -448,65 +449,6 @@ impl<C: Consensus> Member<C> {
             term,
             members: self.roster.members.clone(),
         });
-    }
-
-    fn stand(
-        &mut self,
-        now: ClockReading,
-        standing: wit::Standing,
-        outputs: &mut Vec<Output>,
-    ) -> Result<(), MemberError> {
-        let is_same = self.standing.term == standing.term;
-        let led = self.standing.role == wit::Role::Leader;
-        let leads = standing.role == wit::Role::Leader;
-        self.standing = standing;
-        if led && !(leads && is_same) {
-            self.first_own = None;
-            self.successor = None;
-            self.is_handing = false;
-            // Update this first, because a redirected caller looks here for the new leader.
-            self.tell(false, outputs);
-            self.forget_commands(outputs);
-            self.group_step(now, Event::Follows, outputs)?;
-        }
-        if leads && !(led && is_same) {
-            self.first_own = Some(u64::MAX);
-        }
-        Ok(())
-    }
-
-    /// Starts serving once the first entry of this term is applied, and with it all entries of
-    /// earlier terms.
-    fn serve(&mut self, now: ClockReading, outputs: &mut Vec<Output>) -> Result<(), MemberError> {
-        if self.first_own == Some(u64::MAX) {
-            self.first_own = Some(self.engine.window().last());
-        }
-        let is_there = |first| self.group.committed().2 >= first || self.has(Mutant::ServeEarly);
-        if self.first_own.is_some_and(is_there) && !self.group.leads() {
-            self.group_step(now, Event::Leads, outputs)?;
-            self.leave_joint();
-        }
-        Ok(())
-    }
-
-    /// Reports this replica's role if it has changed.
-    fn tell(&mut self, serves: bool, outputs: &mut Vec<Output>) {
-        let standing = RoleStatus {
-            role: match self.standing.role {
-                wit::Role::Follower => Role::Follower,
-                wit::Role::PreCandidate | wit::Role::Candidate => Role::Candidate,
-                wit::Role::Leader => Role::Leader,
-                wit::Role::Learner => Role::Learner,
-            },
-            serves,
-            term: self.standing.term,
-            leader: self.roster.hosts.get(&self.standing.leader).cloned(),
-            has_others: !self.roster.is_alone(self.identity.id),
-        };
-        if standing != self.told {
-            self.told = standing.clone();
-            outputs.push(Output::Standing(standing));
-        }
     }
 
     fn has(&self, mutant: Mutant) -> bool {

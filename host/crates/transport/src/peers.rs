@@ -244,6 +244,21 @@ impl Peers {
         candidates
     }
 
+    /// Returns whether a reachable peer reports the service in the state with this name.
+    pub(crate) fn is_in_state(&self, service: ServiceId, state: &str) -> bool {
+        let places = self
+            .placements
+            .get(service.0 as usize)
+            .into_iter()
+            .flatten();
+        places.map(|index| self.peers[*index].view()).any(|view| {
+            !matches!(view.health, Health::Down { .. })
+                && view
+                    .service(service)
+                    .is_some_and(|reported| reported == state)
+        })
+    }
+
     /// Explains why no peer can serve a call, with one clause per configured host. Empty if the
     /// service has no other hosts.
     #[must_use]

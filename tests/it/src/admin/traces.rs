@@ -1,6 +1,6 @@
 //! Tracing: following an order, sampling, and keeping customer data out of traces.
 
-use crate::api::requests::call_as;
+use crate::api::raw_client::call_as;
 use crate::control::processes::good_order;
 use crate::peers::cluster::shop_with;
 use crate::sandbox::hostile_host::{assert_failure, hostile, neighbour};

@@ -1,7 +1,7 @@
 //! Caller restrictions: only hosts may call the control service, and other services accept the
 //! callers that their section names.
 
-use crate::api::requests::{get, value};
+use crate::api::raw_client::{get, value};
 use crate::sandbox::hostile_host::{
     assert_failure, assert_neighbour_serves, assert_parts, assert_refused, neighbour,
 };
@@ -18,12 +18,14 @@ const CURIOUS: &str = r#"
 "#;
 
 /// Every function of the control service, with valid arguments.
-const CONTROL: [(&str, &[&str]); 9] = [
+const CONTROL: [(&str, &[&str]); 11] = [
     ("current", &[]),
     ("history", &["50"]),
     ("at", &["1"]),
     ("standings", &[]),
     ("current-turn", &[]),
+    ("lifecycle", &[]),
+    ("settle", &["1", "[]"]),
     ("apply", &["1", "\"\"", "[]", "\"me\"", "\"\""]),
     ("take-turn", &["\"alpha\"", "1"]),
     ("report", &["\"alpha\"", "1", "running"]),

@@ -1,6 +1,6 @@
 //! Arguments and results in formats other than JSON: WAVE and binary values.
 
-use crate::api::requests::{assert_error, call_as, get, value};
+use crate::api::raw_client::{assert_error, call_as, get, value};
 use crate::sandbox::hostile_host::{assert_neighbour_serves, assert_parts, hostile, neighbour};
 use crate::support::test_host::TestHost;
 use bookshop_host::client::{TYPE_HEADER, VALUES, WAVE};

@@ -1,7 +1,7 @@
 //! API clients that stall, trickle, or send garbage or too much. Each test checks that a
 //! well-behaved client is still served.
 
-use crate::api::requests::{assert_error, call, request, value};
+use crate::api::raw_client::{assert_error, call, request, value};
 use crate::peers::impostor::{PREFACE, noise, throw};
 use crate::sandbox::hostile_host::{assert_parts, hostile, while_neighbour_serves};
 use crate::support::test_host::{Reply, TestHost};

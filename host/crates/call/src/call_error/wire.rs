@@ -54,8 +54,15 @@ pub fn retry_after_seconds(error: &CallError) -> Option<u64> {
     let CallError::Overloaded { retry_after, .. } = error else {
         return None;
     };
-    // Rounding down would make the caller retry too early.
-    u64::try_from(retry_after.as_millis().div_ceil(1_000)).ok()
+    Some(whole_seconds(*retry_after))
+}
+
+/// Rounds a delay up for the `Retry-After` header, so that the caller does not retry too early.
+#[must_use]
+pub fn whole_seconds(delay: Duration) -> u64 {
+    delay
+        .as_secs()
+        .saturating_add((delay.subsec_nanos() > 0).into())
 }
 
 /// Converts the error to a JSON object. Times are rounded up to whole milliseconds, the unit that
@@ -273,7 +280,7 @@ mod tests {
             service: "orders".into(),
             retry_after: Duration::from_micros(1_000_001),
         };
-        assert_eq!(retry_after_seconds(&error), Some(1));
+        assert_eq!(retry_after_seconds(&error), Some(2));
         assert_eq!(to_json(&error)["retry_after_ms"], 1_001);
         let error = CallError::Overloaded {
             service: "orders".into(),

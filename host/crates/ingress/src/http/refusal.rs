@@ -75,8 +75,7 @@ pub(crate) fn timed_out() -> Response<Body> {
 pub fn overloaded(message: &str, retry_after: Duration) -> Response<Body> {
     let mut response = failure(StatusCode::SERVICE_UNAVAILABLE, "OVERLOADED", message);
     let headers = response.headers_mut();
-    // The header is in whole seconds. Rounding down would make the client retry too early.
-    let seconds = retry_after.as_millis().div_ceil(1000) as u64;
+    let seconds = bookshop_call::call_error::wire::whole_seconds(retry_after);
     headers.insert(header::RETRY_AFTER, HeaderValue::from(seconds));
     headers.insert(
         header::ACCESS_CONTROL_EXPOSE_HEADERS,

@@ -148,7 +148,7 @@ impl<C: Consensus> Member<C> {
                 term: 0,
                 leader: 0,
             },
-            first_own: None,
+            term_start: super::TermStart::NotLeader,
             told: RoleStatus::default(),
             saves: Saves::default(),
             asking: Vec::new(),

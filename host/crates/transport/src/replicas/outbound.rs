@@ -178,9 +178,7 @@ impl Inner {
             spare = batch.bytes;
             if !spare.is_empty() {
                 if let Err(error) = write(&mut tls, &spare).await {
-                    return OutboundClose::Gone(format!(
-                        "its end of the connection is gone: {error}"
-                    ));
+                    return OutboundClose::Gone(format!("dropped the connection: {error}"));
                 }
                 // A queue that never empties must not delay a certificate change.
                 if !changes.has_changed().unwrap_or(false) {
@@ -224,10 +222,10 @@ async fn silence(tls: &mut TlsStream<TcpStream>) -> String {
     use tokio::io::AsyncReadExt;
     let mut byte = [0];
     match tls.read(&mut byte).await {
-        Ok(0) => "it closed the connection".into(),
-        Ok(_) => "it sent data on a one-way connection".into(),
+        Ok(0) => "closed the connection".into(),
+        Ok(_) => "sent data on a one-way connection".into(),
         Err(error) if error.kind() == std::io::ErrorKind::UnexpectedEof => {
-            "its end of the connection is gone".into()
+            "dropped the connection".into()
         }
         Err(error) => error.to_string(),
     }
