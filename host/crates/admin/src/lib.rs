@@ -3,6 +3,10 @@
 //! It serves JSON over HTTP/1.1 under `/v1/` and the web console at `/`. It uses TLS when other
 //! machines can reach it. [`server`] handles the protocol, and the other modules implement the
 //! operations.
+//!
+//! # Invariants
+//! - Every route requires a role, which the server checks before it runs the handler.
+//! - Operators and unauthenticated clients have separate connection limits.
 
 #![warn(unreachable_pub)]
 

@@ -8,6 +8,10 @@
 //!
 //! This module owns no connections. `transport` and `api` use its TLS configurations, and `run`
 //! calls [`prepare`].
+//!
+//! # Invariants
+//! - A certificate is valid for one cluster and one name.
+//! - A reload that fails keeps the previous credentials.
 
 #![warn(unreachable_pub)]
 

@@ -5,7 +5,8 @@
 //! is lost, the caller must connect again, to this host or another.
 //!
 //! ```no_run
-//! # async fn example(os: &bookshop_host::os::Os) -> Result<(), bookshop_host::client::ClientError> {
+//! # async fn example(os: &bookshop_os::Os) -> Result<(), bookshop_client::ClientError> {
+//! # mod bookshop_host { pub use bookshop_client as client; }
 //! use bookshop_host::client::{CallOptions, Client};
 //! let client = Client::connect("127.0.0.1:7201".parse().expect("an address"), os).await?;
 //! let arguments = serde_json::json!([[{ "name": "Book A", "quantity": 1 }]]);
@@ -14,6 +15,9 @@
 //! # Ok(())
 //! # }
 //! ```
+//!
+//! # Invariants
+//! - The public API is released, so it stays compatible across versions.
 
 use bookshop_os::Os;
 use bookshop_os::clock::timeout;

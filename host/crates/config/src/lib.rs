@@ -5,6 +5,10 @@
 //! module does not access the disk, start anything or inspect components.
 //!
 //! [`reference`] describes every key, and all keys are read through it.
+//!
+//! # Invariants
+//! - A [`Config`] is valid. Other crates do not check it again.
+//! - Released keys keep their names and meanings.
 
 #![warn(unreachable_pub)]
 

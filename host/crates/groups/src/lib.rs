@@ -10,6 +10,10 @@
 //! Calls arrive through [`GroupHandle`](bookshop_services::group::GroupHandle). Queries run on other
 //! threads, against [published](bookshop_replica::published) state. With several replicas, they first
 //! request a read index from the group.
+//!
+//! # Invariants
+//! - A command gets its result only after a majority has persisted its entry.
+//! - Replicas of different foundings never exchange entries.
 
 #![warn(unreachable_pub)]
 

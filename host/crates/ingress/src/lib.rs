@@ -1,5 +1,9 @@
 //! Requests from outside the cluster: HTTP for services that handle it, and `api` for clients that
 //! call any function.
+//!
+//! # Invariants
+//! - Every request reaches a service through `Dispatch`, with a deadline.
+//! - Connections, headers and bodies are bounded, so one client cannot starve another.
 
 #![warn(unreachable_pub)]
 

@@ -1,5 +1,9 @@
 //! The lifecycle of one host from start to drained stop, with its services, serving threads, peer
 //! connections and admin interface.
+//!
+//! # Invariants
+//! - A host locks its data directory while it runs.
+//! - A drain accepts no new connections, and gives in-flight calls `cluster.drain-timeout`.
 
 #![warn(unreachable_pub)]
 

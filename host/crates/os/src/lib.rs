@@ -4,6 +4,10 @@
 //! All other code receives an [`Os`] and can therefore run on seeded fakes. `main.rs` builds the
 //! real one. Tasks run on tokio's current-thread runtime, both in production and in the simulator,
 //! so [`task`] is a set of functions, not a trait.
+//!
+//! # Invariants
+//! - No other crate of the host reads a clock, opens a file or socket, or starts a task. Clippy and
+//!   `cargo xtask tidy` enforce this. The registry client in `cli/oci` is the exception.
 
 #![allow(
     clippy::disallowed_methods,

@@ -4,6 +4,10 @@
 //! engine](consensus) replicates them to a majority. The same code runs in production and in the
 //! simulator. A command runs once, on the leader. The log [`entry`] records what it changed, so
 //! applying an entry runs no guest code.
+//!
+//! # Invariants
+//! - A replica starts no threads and reads no clock. It takes events and returns actions.
+//! - A leader serves only after it has applied the first entry of its term.
 
 #![warn(unreachable_pub)]
 

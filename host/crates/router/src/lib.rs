@@ -4,6 +4,10 @@
 //! Called by `http`, `api`, `admin`, peers and guest imports through [`Dispatch`]. The router owns
 //! no instances or connections. A call runs on this host if the service runs here, and otherwise
 //! goes to another host through `transport`.
+//!
+//! # Invariants
+//! - Every call takes this one path, whatever its source.
+//! - A call that may have run is retried only if it has an idempotency key.
 
 #![warn(unreachable_pub)]
 

@@ -1,4 +1,10 @@
-//! A component loaded from a file: its digest, compiled code, imports and exports.
+//! Compiles, links and sandboxes components. [`imports`] has the capabilities that guests can use,
+//! and [`linker`] resolves each import to a capability or to another service.
+//!
+//! # Invariants
+//! - Deny by default: a component links only if each import is freely available, granted, or
+//!   exported by a service.
+//! - A faulty guest causes a `CallError` or a load failure, never a host panic.
 
 #![warn(unreachable_pub)]
 

@@ -1,4 +1,9 @@
-//! The service table. The router reads it on every call, and only the supervisor changes it.
+//! The services of one host: their versions, instances, pools and daemons. The router reads
+//! [`Services`] on every call, and only the [`supervisor`] changes it.
+//!
+//! # Invariants
+//! - Each call has a separate wasmtime `Store`, or exclusive use of a pooled one.
+//! - Admission bounds the running and queued calls of each service.
 
 #![warn(unreachable_pub)]
 

@@ -7,6 +7,9 @@
 //! Threads, sockets and real files are not simulated, and are covered by whole-process tests.
 //! [`world`] is the event loop, [`invariants`] hold for any service, and each application provides
 //! a [`workload`].
+//!
+//! # Invariants
+//! - The binary does not depend on this crate.
 
 #![warn(unreachable_pub)]
 

@@ -1,4 +1,8 @@
 //! Observability: the log, per-service metrics and traces.
+//!
+//! # Invariants
+//! - Logs, metrics and traces use bounded memory.
+//! - E-mail addresses and card data are masked before a log line is stored.
 
 #![warn(unreachable_pub)]
 

@@ -5,6 +5,10 @@
 //! owns the connections, and [`message`] and [`envelope_headers`] define the message format. Messages between
 //! replicas use separate connections and a separate format: see [`replicas`]. [`components`]
 //! transfers code.
+//!
+//! # Invariants
+//! - A connection carries no data until both sides have presented a certificate of this cluster.
+//! - A call is forwarded at most once.
 
 #![warn(unreachable_pub)]
 
