@@ -244,7 +244,7 @@ mod tests {
             - service a
             + service b (on alpha)"]]
         .assert_eq(&shown(&changes, Some(&value)));
-        expect!["nothing changes: revision 3 says the same"].assert_eq(&shown(&[], Some(&value)));
-        expect!["the first file: 1 host, 1 service"].assert_eq(&shown(&[], None));
+        expect!["no changes: identical to revision 3"].assert_eq(&shown(&[], Some(&value)));
+        expect!["first cluster file: 1 host, 1 service"].assert_eq(&shown(&[], None));
     }
 }

@@ -389,7 +389,7 @@ mod tests {
             alpha               host       2027-01-31  ends soon  authority 0badcafe
             beta                host       -           missing    -
             reports             client     2027-01-31  revoked    authority 0badcafe
-            folder: data/certs"#]]
+            directory: data/certs"#]]
         .assert_eq(&text(Path::new("data/certs"), &entries, Style::PLAIN));
     }
 

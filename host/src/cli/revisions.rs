@@ -132,18 +132,18 @@ mod tests {
             ],
         }))
         .expect("a state");
-        expect![[r"
+        expect![[r#"
             revision 2, by ann, 1 min 0 s ago
-            gamma is switching to revision 2, begun 2 s ago
+            gamma is switching to revision 2, started 2 s ago
 
-            HOST   REVISION  STATE                 SINCE
-            alpha         2  running               30 s ago
-            beta          2  failed: no room       20 s ago
-            gamma         1  running an older one  1 min 40 s ago
+            HOST   REVISION  STATE                      SINCE
+            alpha         2  running                    30 s ago
+            beta          2  failed: no room            20 s ago
+            gamma         1  running an older revision  1 min 40 s ago
 
             REVISION  BY          WHEN            FILE  CHANGES
                    2  ann         1 min 0 s ago   kept  ~ cluster: workers 0 → 2 (and 1 more)
-                   1  host alpha  1 min 59 s ago  -     the first file"]]
+                   1  host alpha  1 min 59 s ago  -     the first file"#]]
         .assert_eq(&text(&state, 120_000, Style::PLAIN));
         let none = ControlStatus {
             current: None,

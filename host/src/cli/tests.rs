@@ -146,7 +146,7 @@ fn mistakes_are_usage_errors() {
     refused(
         "bookshop-host call suggest",
         expect![
-            "error: invalid value 'suggest' for '<TARGET.FUNCTION>': write an interface or a service, a dot and a function, for example suggestions.suggest"
+            "error: invalid value 'suggest' for '<TARGET.FUNCTION>': expected an interface or service, a dot and a function, for example suggestions.suggest"
         ],
     );
     refused(
@@ -158,7 +158,7 @@ fn mistakes_are_usage_errors() {
     refused(
         "bookshop-host stop Payment",
         expect![[
-            r#"error: invalid value 'Payment' for '<SERVICE>': "Payment" is not a name; write lower-case letters, digits and single hyphens, a letter first, at most 63 characters, for example "payment""#
+            r#"error: invalid value 'Payment' for '<SERVICE>': "Payment" is not a name; write lower-case letters, digits and single hyphens, starting with a letter, at most 63 characters, for example "payment""#
         ]],
     );
     refused(
@@ -172,7 +172,7 @@ fn mistakes_are_usage_errors() {
     refused(
         "bookshop-host status --admin alpha",
         expect![
-            "error: invalid value 'alpha' for '--admin <ADDR>': write IP:PORT, for example 127.0.0.1:9101"
+            "error: invalid value 'alpha' for '--admin <ADDR>': expected IP:PORT, for example 127.0.0.1:9101"
         ],
     );
 }

@@ -292,7 +292,7 @@ mod tests {
         let text = checked.to_string();
         let ends: Vec<&str> = text.lines().take(3).chain(text.lines().last()).collect();
         expect![[r#"
-            echo.text: 2 of 9 values returned as they went
+            echo.text: 2 of 9 values returned unchanged
               sent "é"
               got  "e"
               and 2 more"#]]

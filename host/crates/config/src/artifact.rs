@@ -152,20 +152,17 @@ mod tests {
         );
         check(
             "a.io/",
-            expect![[r#""a.io/" has no name that a registry knows"#]],
+            expect![[r#""a.io/" has an invalid repository name"#]],
         );
         check(
             "a.io/../x",
-            expect![[r#""a.io/../x" has no name that a registry knows"#]],
+            expect![[r#""a.io/../x" has an invalid repository name"#]],
         );
         check(
             "a.io/Greeter",
-            expect![[r#""a.io/Greeter" has no name that a registry knows"#]],
+            expect![[r#""a.io/Greeter" has an invalid repository name"#]],
         );
-        check(
-            "a.io/x:",
-            expect![[r#""a.io/x:" has no tag that a registry knows"#]],
-        );
+        check("a.io/x:", expect![[r#""a.io/x:" has an invalid tag"#]]);
         check(
             "a.io/x@sha256:12",
             expect![[r#""a.io/x@sha256:12" has no sha256 digest after @"#]],

@@ -286,37 +286,37 @@ mod tests {
         check_refused(
             "depth",
             expect![[
-                r#""depth" is not an interface or a function of one; write namespace:package/interface or namespace:package/interface.function in kebab-case, with or without @version, for example "bookshop:shop/order-queue.depth""#
+                r#""depth" is not an interface or function name; write namespace:package/interface or namespace:package/interface.function in kebab-case, with or without @version, for example "bookshop:shop/order-queue.depth""#
             ]],
         );
         check_refused(
             "bookshop:shop/order-queue.",
             expect![[
-                r#""bookshop:shop/order-queue." is not an interface or a function of one; write namespace:package/interface or namespace:package/interface.function in kebab-case, with or without @version, for example "bookshop:shop/order-queue.depth""#
+                r#""bookshop:shop/order-queue." is not an interface or function name; write namespace:package/interface or namespace:package/interface.function in kebab-case, with or without @version, for example "bookshop:shop/order-queue.depth""#
             ]],
         );
         check_refused(
             "bookshop:shop/order-queue.Depth",
             expect![[
-                r#""bookshop:shop/order-queue.Depth" is not an interface or a function of one; write namespace:package/interface or namespace:package/interface.function in kebab-case, with or without @version, for example "bookshop:shop/order-queue.depth""#
+                r#""bookshop:shop/order-queue.Depth" is not an interface or function name; write namespace:package/interface or namespace:package/interface.function in kebab-case, with or without @version, for example "bookshop:shop/order-queue.depth""#
             ]],
         );
         check_refused(
             "bookshop:shop/order-queue@0.1.depth",
             expect![[
-                r#""bookshop:shop/order-queue@0.1.depth" is not an interface or a function of one; write namespace:package/interface or namespace:package/interface.function in kebab-case, with or without @version, for example "bookshop:shop/order-queue.depth""#
+                r#""bookshop:shop/order-queue@0.1.depth" is not an interface or function name; write namespace:package/interface or namespace:package/interface.function in kebab-case, with or without @version, for example "bookshop:shop/order-queue.depth""#
             ]],
         );
         check_refused(
             "bookshop:shop/order-queue@0.1",
             expect![[
-                r#""bookshop:shop/order-queue@0.1" is not an interface or a function of one; write namespace:package/interface or namespace:package/interface.function in kebab-case, with or without @version, for example "bookshop:shop/order-queue""#
+                r#""bookshop:shop/order-queue@0.1" is not an interface or function name; write namespace:package/interface or namespace:package/interface.function in kebab-case, with or without @version, for example "bookshop:shop/order-queue""#
             ]],
         );
         check_refused(
             "",
             expect![[
-                r#""" is not an interface or a function of one; write namespace:package/interface or namespace:package/interface.function in kebab-case, with or without @version, for example "bookshop:shop/order-queue.depth""#
+                r#""" is not an interface or function name; write namespace:package/interface or namespace:package/interface.function in kebab-case, with or without @version, for example "bookshop:shop/order-queue.depth""#
             ]],
         );
     }

@@ -205,7 +205,7 @@ fn every_key_is_read() {
                     "config/secrets/token",
                 ),
             },
-            surroundings: Surroundings {
+            surroundings: GuestEnvironment {
                 env: {
                     "REGION": "north",
                 },

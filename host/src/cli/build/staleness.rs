@@ -264,7 +264,7 @@ mod tests {
         );
         check(10, "lib.rs=9 order.wit=11", expect!["order.wit changed"]);
         check(10, "lib.rs=9 Cargo.lock?=11", expect!["Cargo.lock changed"]);
-        check(10, "lib.rs=9 card.rs=-", expect!["card.rs is gone"]);
+        check(10, "lib.rs=9 card.rs=-", expect!["card.rs was removed"]);
         check(10, "lib.rs=9 build.rs?=-", expect!["up to date"]);
         check(10, "", expect!["up to date"]);
     }

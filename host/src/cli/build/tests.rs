@@ -83,7 +83,7 @@ async fn a_command_makes_a_component_and_says_what_it_lacks() {
     let missing = expect!["greeter: no-such-tool is missing; install it, or correct build.command"];
     assert!(!check_command("missing", "no-such-tool a.txt", None, missing).await);
     let nothing = expect![
-        "greeter: its command ended well, but wrote no HERE/a.wasm; correct build.output, or the command"
+        "greeter: the build command succeeded but did not write HERE/a.wasm; fix build.output or the command"
     ];
     assert!(!check_command("nothing", "true", None, nothing).await);
 }

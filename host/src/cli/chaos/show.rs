@@ -129,7 +129,7 @@ mod tests {
             FROM   TO     DROP     FOR        DELAY   FOR
             alpha  beta   100%  8250ms            -     -
             beta   alpha  0.5%       -  50ms ± 20ms  1min
-            gamma does not say which faults it has: it does not run"#]]
+            gamma did not report its faults: it does not run"#]]
         .assert_eq(&text(&faults, Style::PLAIN));
     }
 

@@ -99,7 +99,7 @@ fn healing_is_everywhere_or_between_two_sides() {
     check(
         "heal alpha alpha",
         expect![
-            "alpha is on both sides, and a host has no link to itself; name different hosts (exit code 2)"
+            "alpha is on both sides, but a host has no link to itself; specify different hosts (exit code 2)"
         ],
     );
 }
@@ -126,13 +126,13 @@ fn mistakes_say_what_to_write() {
     check(
         "drop alpha beta 20",
         expect![[
-            r#"error: invalid value '20' for '<SHARE>': "20" is not a share of messages; write a number with a percent sign, for example 20%"#
+            r#"error: invalid value '20' for '<SHARE>': "20" is not a percentage; write a number with a percent sign, for example 20%"#
         ]],
     );
     check(
         "drop alpha beta 101%",
         expect![
-            "error: invalid value '101%' for '<SHARE>': 101% is out of range; write a share from 0% to 100%"
+            "error: invalid value '101%' for '<SHARE>': 101% is out of range; use a value from 0% to 100%"
         ],
     );
     check(
@@ -144,29 +144,29 @@ fn mistakes_say_what_to_write() {
     check(
         "delay alpha beta 1500us",
         expect![[
-            r#"error: invalid value '1500us' for '<TIME>': "1500us" is finer than a millisecond, and timers are not; write whole ones, for example "2ms""#
+            r#"error: invalid value '1500us' for '<TIME>': "1500us" is finer than the timer resolution; use whole milliseconds, for example "2ms""#
         ]],
     );
     check(
         "drop alpha alpha 20%",
         expect![
-            "alpha is on both sides, and a host has no link to itself; name different hosts (exit code 2)"
+            "alpha is on both sides, but a host has no link to itself; specify different hosts (exit code 2)"
         ],
     );
     check(
         "partition alpha,beta gamma,beta",
         expect![
-            "beta is on both sides, and a host has no link to itself; name different hosts (exit code 2)"
+            "beta is on both sides, but a host has no link to itself; specify different hosts (exit code 2)"
         ],
     );
     check(
         "partition alpha beta,beta",
-        expect!["error: invalid value 'beta,beta' for '<HOSTS>': beta is named twice; remove one"],
+        expect!["error: invalid value 'beta,beta' for '<HOSTS>': beta is listed twice; remove one"],
     );
     check(
         "partition alpha beta,,gamma",
         expect![[
-            r#"error: invalid value 'beta,,gamma' for '<HOSTS>': "" is not a name; write lower-case letters, digits and single hyphens, a letter first, at most 63 characters, for example "fraud-detection""#
+            r#"error: invalid value 'beta,,gamma' for '<HOSTS>': "" is not a name; write lower-case letters, digits and single hyphens, starting with a letter, at most 63 characters, for example "fraud-detection""#
         ]],
     );
 }

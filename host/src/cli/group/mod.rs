@@ -398,16 +398,16 @@ mod tests {
             ],
         }))
         .expect("a group");
-        expect![[r"
+        expect![[r#"
             orders, term 7
             HOST   ID  MEMBER   ROLE         APPLIED  MATCHED   LAG  ACTIVE  STATE HASH
             alpha   1  voter    leader          1234     1234     0  yes     -
             beta    -  -        unreachable        -        -     -  -       -
             gamma   4  learner  learner            0        0  1234  yes     -
             gamma   3  voter    unreachable        -        0  1234  no      -
-            1 of 3 replicas have the whole state and a vote:
-              beta has no replica yet, or does not answer
-              gamma fetches the state from alpha: 45 % of 0.9 MiB"]]
+            1 of 3 replicas are voters with the complete state:
+              beta has no replica yet or is not responding
+              gamma is fetching the state from alpha: 45 % of 0.9 MiB"#]]
         .assert_eq(&text(&group, Style::PLAIN));
     }
 

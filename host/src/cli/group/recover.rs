@@ -211,11 +211,11 @@ mod tests {
             term: 3,
             hosts: vec![host("alpha"), host("beta"), host("gamma")],
         };
-        expect![[r"
-            orders goes on with what beta has: everything up to entry 120, of term 3. Its replica, number 2, is number 1000001 now, and the only one.
-            Lost is whatever was committed after entry 120: beta never got it.
-            It did not know whether entries 119 to 120 were committed; they count now, also if a caller was told otherwise or nothing.
-            Start beta first, then alpha and gamma: they give up what they have of orders and join as new replicas."]]
+        expect![[r#"
+            orders continues with the data on beta: everything up to entry 120 of term 3. Replica 2 is now replica 1000001 and the only member.
+            Anything committed after entry 120 is lost: beta never received it.
+            It was unknown whether entries 119 to 120 were committed; they are now, even if a caller received an error or no response.
+            Start beta first, then alpha and gamma: they discard their data for orders and join as new replicas."#]]
         .assert_eq(&text("orders", &host("beta"), &forced));
     }
 }

@@ -41,49 +41,49 @@ fn a_component_is_taken_apart() {
         "target/book_offers.wasm",
         SHOP,
         expect![[r#"
-        book_offers.wasm
-          kind    service
+            book_offers.wasm
+              kind    service
 
-        exports
-          shop:books/offers@0.1.0
-            now: func() -> u64
+            exports
+              shop:books/offers@0.1.0
+                now: func() -> u64
 
-        imports
-          shop:books/prices@0.1.0            from another service
-            price: func(book: book) -> option<u64>
-          wasi:clocks/monotonic-clock@0.2.6  from the host
-          wasi:http/outgoing-handler@0.2.6   from the host, with a grant
-          wasi:nn/tensor@0.2.0               not offered by this host
+            imports
+              shop:books/prices@0.1.0            from another service
+                price: func(book: book) -> option<u64>
+              wasi:clocks/monotonic-clock@0.2.6  from the host
+              wasi:http/outgoing-handler@0.2.6   from the host, with a grant
+              wasi:nn/tensor@0.2.0               not offered by this host
 
-        configuration
-          [service.book-offers]
-          wasm = "book_offers.wasm"
-          # grants = ["http:HOST:PORT"]  # for each server that it asks
+            configuration
+              [service.book-offers]
+              wasm = "book_offers.wasm"
+              # grants = ["http:HOST:PORT"]  # for each server that it asks
 
-        WIT (without the packages of WASI; --wit prints all)
-          package root:component;
+            WIT (without WASI packages; --wit prints all)
+              package root:component;
 
-          world root {
-            import shop:books/prices@0.1.0;
-            import wasi:clocks/monotonic-clock@0.2.6;
-            import wasi:http/outgoing-handler@0.2.6;
-            import wasi:nn/tensor@0.2.0;
+              world root {
+                import shop:books/prices@0.1.0;
+                import wasi:clocks/monotonic-clock@0.2.6;
+                import wasi:http/outgoing-handler@0.2.6;
+                import wasi:nn/tensor@0.2.0;
 
-            export shop:books/offers@0.1.0;
-          }
-          package shop:books@0.1.0 {
-            interface prices {
-              record book {
-                title: string,
-                copies: u32,
+                export shop:books/offers@0.1.0;
               }
+              package shop:books@0.1.0 {
+                interface prices {
+                  record book {
+                    title: string,
+                    copies: u32,
+                  }
 
-              price: func(book: book) -> option<u64>;
-            }
-            interface offers {
-              now: func() -> u64;
-            }
-          }"#]],
+                  price: func(book: book) -> option<u64>;
+                }
+                interface offers {
+                  now: func() -> u64;
+                }
+              }"#]],
     );
 }
 
@@ -93,24 +93,24 @@ fn a_component_without_interfaces_is_one_too() {
         "7.wasm",
         "(component)",
         expect![[r#"
-        7.wasm
-          kind    service
+            7.wasm
+              kind    service
 
-        exports
-          nothing: no other service can call it
+            exports
+              nothing: no other service can call it
 
-        imports
-          nothing
+            imports
+              nothing
 
-        configuration
-          [service.service-7]
-          wasm = "7.wasm"
+            configuration
+              [service.service-7]
+              wasm = "7.wasm"
 
-        WIT (without the packages of WASI; --wit prints all)
-          package root:component;
+            WIT (without WASI packages; --wit prints all)
+              package root:component;
 
-          world root {
-          }"#]],
+              world root {
+              }"#]],
     );
 }
 

@@ -122,7 +122,7 @@ fn services_are_added_and_call_each_other() {
 
         /// What other services can call.
         interface greeter {
-          /// Greets somebody by name.
+          /// Greets a person by name.
           greet: func(name: string) -> string;
         }
 
@@ -151,7 +151,7 @@ fn an_interface_that_a_service_has_is_not_invented_again() {
     new(&root, "shop --lang js --export greeter").expect("made");
     let shop = root.join("shop");
     let known = new(&shop, "second --export greeter").expect_err("refused");
-    expect!["--export: HERE/greeter/wit has shop:greeter/greeter@0.1.0 already; choose another name, or another version, as in shop:greeter/greeter@0.2.0"]
+    expect!["--export: HERE/greeter/wit already has shop:greeter/greeter@0.1.0; choose another name or version, such as shop:greeter/greeter@0.2.0"]
         .assert_eq(&known);
     new(&shop, "second --export shop:greeter/greeter@0.2.0").expect("another version");
 }
@@ -212,26 +212,26 @@ fn what_cannot_be_made_is_said_and_nothing_changes() {
         &root,
         "shop",
         expect![
-            "HERE/shop is an application already; to add a service: bookshop-host new HERE/shop/NAME"
+            "HERE/shop is already an application; to add a service: bookshop-host new HERE/shop/NAME"
         ],
     );
     check(
         &root,
         "My_Shop",
         expect![[
-            r#"the folder gives its name to what is in it, and "My_Shop" is not a name; write lower-case letters, digits and single hyphens, a letter first, at most 63 characters, for example "my-shop""#
+            r#"the directory name is used as the application or service name, but "My_Shop" is not a name; write lower-case letters, digits and single hyphens, starting with a letter, at most 63 characters, for example "my-shop""#
         ]],
     );
     check(
         &shop,
         "hello",
-        expect!["HERE/config/cluster.toml has a service hello already; choose another name"],
+        expect!["HERE/config/cluster.toml already has a service hello; choose another name"],
     );
     check(
         &shop,
         "a --import greeter",
         expect![
-            "--import: there is no interface greeter; `bookshop-host wit packages` has those of the platform"
+            "--import: unknown interface greeter; `bookshop-host wit packages` lists the platform's interfaces"
         ],
     );
     check(
@@ -245,14 +245,14 @@ fn what_cannot_be_made_is_said_and_nothing_changes() {
         &shop,
         "a --export wasi:config/store@0.2.0-rc.1",
         expect![
-            "--export: the platform has wasi:config/store@0.2.0-rc.1 already; choose another name, or another version, as in wasi:config/store@0.2.0"
+            "--export: the platform already has wasi:config/store@0.2.0-rc.1; choose another name or version, such as wasi:config/store@0.2.0"
         ],
     );
     let cluster = shop.join(FILE).display().to_string();
     check(
         &root,
         &format!("a --into {cluster}"),
-        expect!["the folder of the service has to lie in HERE/shop, with all of that application"],
+        expect!["the service's directory must be inside the application's directory HERE/shop"],
     );
     RealDisk
         .write_atomic(&shop.join("taken/Cargo.toml"), b"mine")

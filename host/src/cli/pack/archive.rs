@@ -246,11 +246,11 @@ mod tests {
         );
         check(
             |archive| archive.truncate(2 * BLOCK),
-            expect!["it is cut off"],
+            expect!["it is truncated"],
         );
         check(
             |archive| archive[3] = b'x',
-            expect!["it is damaged at byte 0"],
+            expect!["it is corrupt at byte 0"],
         );
         let set = |at: usize, text: &'static [u8]| {
             move |archive: &mut Vec<u8>| {
@@ -259,19 +259,25 @@ mod tests {
                 archive[field::SUM].copy_from_slice(format!("{sum:06o}\0 ").as_bytes());
             }
         };
-        check(set(0, b"../"), expect![[r#""../" leads out of it"#]]);
-        check(set(0, b"/etc"), expect![[r#""/etc" leads out of it"#]]);
+        check(
+            set(0, b"../"),
+            expect![[r#"the path "../" escapes the archive"#]],
+        );
+        check(
+            set(0, b"/etc"),
+            expect![[r#"the path "/etc" escapes the archive"#]],
+        );
         check(
             set(0, b"a/../../b"),
-            expect![[r#""a/../../b" leads out of it"#]],
+            expect![[r#"the path "a/../../b" escapes the archive"#]],
         );
         check(set(0, b"\xff"), expect!["it has names that are not UTF-8"]);
-        check(set(0, b"c\0\0"), expect!["c is in it twice"]);
+        check(set(0, b"c\0\0"), expect!["it contains c twice"]);
         check(set(field::KIND, b"2"), expect!["a/b is a link"]);
         check(set(field::KIND, b"1"), expect!["a/b is a link"]);
         check(
             set(field::KIND, b"3"),
-            expect!["a/b is neither a file nor a folder"],
+            expect!["a/b is neither a file nor a directory"],
         );
         check(
             set(field::KIND, b"K"),

@@ -351,7 +351,7 @@ mod tests {
         check(
             |_, blobs| drop(blobs.insert(digest(b"code"), Bytes::from_static(b"evil"))),
             expect![
-                "sha256:5694d08a2e53ffcae0c3103e5ad6f6076abd960eb1f8a56577040bc1028f702b is damaged"
+                "sha256:5694d08a2e53ffcae0c3103e5ad6f6076abd960eb1f8a56577040bc1028f702b is corrupt"
             ],
         );
         let replace = |from: &'static str, to: &'static str| {
@@ -362,34 +362,34 @@ mod tests {
         check(
             replace("\"size\":4", "\"size\":5"),
             expect![
-                "sha256:5694d08a2e53ffcae0c3103e5ad6f6076abd960eb1f8a56577040bc1028f702b is damaged"
+                "sha256:5694d08a2e53ffcae0c3103e5ad6f6076abd960eb1f8a56577040bc1028f702b is corrupt"
             ],
         );
         check(
             replace("cluster.d/a.wasm", "../a.wasm"),
-            expect!["it has ../a.wasm, and an application has only what is in cluster.d"],
+            expect!["it contains ../a.wasm, but an application's files must be in cluster.d"],
         );
         check(
             replace("cluster.d/a.wasm", "cluster.d/../../a.wasm"),
-            expect!["it has cluster.d/../../a.wasm, which leads out of its folder"],
+            expect!["it contains cluster.d/../../a.wasm, which escapes its directory"],
         );
         check(
             replace("cluster.d/a.wasm", "cluster.d/b.wasm"),
-            expect!["cluster.d/b.wasm is in it twice"],
+            expect!["it contains cluster.d/b.wasm twice"],
         );
         check(
             replace("cluster.d/a.wasm", "cluster.d/b.wasm/a"),
-            expect!["cluster.d/b.wasm is a file and a folder in it"],
+            expect!["it contains cluster.d/b.wasm as both a file and a directory"],
         );
         check(
             replace(CLUSTER, OTHER),
             expect![
-                "it is no application: it has no cluster file; make one with `bookshop-host pack`"
+                "it is not an application, because it has no cluster file; create one with `bookshop-host pack`"
             ],
         );
         check(
             |manifest, _| manifest.clear(),
-            expect!["the manifest is wrong: EOF while parsing a value at line 1 column 0"],
+            expect!["the manifest is invalid: EOF while parsing a value at line 1 column 0"],
         );
     }
 
@@ -418,7 +418,7 @@ mod tests {
         let error = Image::from_archive(&archive.into())
             .err()
             .map(|error| error.to_string());
-        expect!["it is no application, only an archive; make one with `bookshop-host pack`"]
+        expect!["it is a plain archive, not an application; create one with `bookshop-host pack`"]
             .assert_eq(&error.unwrap_or_default());
     }
 

@@ -104,7 +104,7 @@ mod tests {
     fn what_is_not_there_is_an_error() {
         check(
             "hosts.beta.pid",
-            expect!["error: hosts.beta.pid has no value now"],
+            expect!["error: hosts.beta.pid currently has no value"],
         );
         check(
             "hosts.gamma.pid",
@@ -114,9 +114,6 @@ mod tests {
             "hosts.alpha.id",
             expect![[r#"error: alpha has no "id"; it has api, name, pid"#]],
         );
-        check(
-            "cluster.name",
-            expect!["error: there is nothing below cluster"],
-        );
+        check("cluster.name", expect!["error: cluster has no fields"]);
     }
 }

@@ -327,9 +327,9 @@ mod tests {
             HOST  SERVICE      POSITION  CHECKPOINT  KEYS    BYTES  TIMERS  MESSAGES  SESSIONS
             beta  order-queue       120         100    42  9.1 KiB       1         0        20
 
-            alpha keeps nothing
-            beta: 12.0 KiB of 64.0 MiB of the log in 2 segments are used, the state store has 1.0 MiB
-            c.toml: 2 hosts, all is well"#]]
+            alpha has no data
+            beta: the log uses 12.0 KiB of 64.0 MiB in 2 segments, the state store is 1.0 MiB
+            c.toml: 2 hosts, no problems"#]]
         .assert_eq(&text(Path::new("c.toml"), &audit, Style::PLAIN));
     }
 
@@ -359,10 +359,10 @@ mod tests {
             hosts: vec![host],
         };
         expect![[r#"
-            beta: 12.0 KiB of 64.0 MiB of the log in 2 segments are used (1.0 KiB at its end were being written when the host was ended, and will be cut off), no state store
+            beta: the log uses 12.0 KiB of 64.0 MiB in 2 segments (the last 1.0 KiB were being written when the host was terminated, and will be truncated), no state store
             error: beta: data/beta/log/0000000001.log at byte 1536: a damaged sector
             error: beta: data/beta/state/state.redb: the state store is missing
-            beta cannot start like this. Move data/beta away, and what services with several replicas keep comes back from the other hosts; what others kept is lost then. Put a copy of data/beta from before back only if no service on it has several replicas: an old copy has forgotten what this host promised the others.
+            beta cannot start in this state. If you move data/beta away, services with several replicas recover their data from the other hosts, and the data of all other services is lost. Restore an older copy of data/beta only if no service on it has several replicas: an old copy lacks what this host has since promised the others.
             c.toml: 1 host, 2 problems"#]]
         .assert_eq(&text(Path::new("c.toml"), &audit, Style::PLAIN));
     }

@@ -170,7 +170,7 @@ mod tests {
             silent: vec!["beta".into()],
         };
         expect![[r#"
-            7f began at 1970-01-01T00:00:00.000Z, took 900.50 ms: 5 calls on alpha
+            7f started at 1970-01-01T00:00:00.000Z, took 900.50 ms: 5 calls on alpha
 
             CALL                HOST       TOOK   WAITED  TIME
             http → frontend do  alpha  10.00 ms           ██████████████████████████████
@@ -182,6 +182,6 @@ mod tests {
             http → payment do  alpha  300 us          ████████████████████████
             http → stock do    alpha  100 us                                          ████████ trapped
 
-            beta did not answer: what only it knows is missing."#]].assert_eq(&lines(&way, Style::PLAIN).join("\n"));
+            beta did not respond, so some calls may be missing."#]].assert_eq(&lines(&way, Style::PLAIN).join("\n"));
     }
 }

@@ -293,11 +293,7 @@ fn healing_reaches_every_host_or_the_links_that_are_named() {
             )
             .await;
         cluster
-            .check(
-                "/v1/chaos/heal",
-                named,
-                expect!["200: there was no fault to heal"],
-            )
+            .check("/v1/chaos/heal", named, expect!["200: no faults to heal"])
             .await;
         cluster
             .check(
@@ -321,7 +317,7 @@ fn a_host_that_does_not_run_is_named_with_what_the_others_did() {
             .check(
                 "/v1/chaos",
                 body,
-                expect!["409: alpha → gamma: 100% are dropped; not on gamma: it does not run"],
+                expect!["409: alpha → gamma: 100% are dropped; failed on gamma: it is not running"],
             )
             .await;
     });
@@ -331,7 +327,7 @@ fn a_host_that_does_not_run_is_named_with_what_the_others_did() {
 fn everything_is_refused_unless_the_configuration_allows_it() {
     with_cluster("", async |cluster| {
         let refused = expect![
-            "409: faults can be injected only with `[chaos] enabled = true` in config/cluster.toml (two lines: the header, then the key); add them and start the hosts again"
+            "409: fault injection requires `[chaos] enabled = true` in config/cluster.toml (two lines: the header, then the key); add them and restart the hosts"
         ];
         let injection = json!({ "links": [link("alpha", "beta")], "drop_percent": 100 });
         let place = json!({ "host": "beta" });
@@ -371,40 +367,40 @@ fn mistakes_are_named_before_anything_is_injected() {
             ),
             (
                 drop("beta", "beta"),
-                expect!["400: beta has no link to itself; name two hosts"],
+                expect!["400: beta has no link to itself; specify two different hosts"],
             ),
             (
                 json!({ "links": [], "drop_percent": 1 }),
                 expect![[
-                    r#"400: no link is named; name one, for example {"from":"alpha","to":"beta"}"#
+                    r#"400: no links specified; specify at least one, for example {"from":"alpha","to":"beta"}"#
                 ]],
             ),
             (
                 delay(json!({ "delay_ms": 60_001 })),
                 expect![
-                    "400: a delay of 60001ms can be longer than 1min; write less, or drop the messages"
+                    "400: a delay of 60001ms can exceed 1min; use a shorter delay, or drop the messages"
                 ],
             ),
             (
                 delay(json!({ "delay_ms": u64::MAX, "jitter_ms": u64::MAX, "for_ms": u64::MAX })),
                 expect![
-                    "400: a delay of 18446744073709551615us ± 18446744073709551615us can be longer than 1min; write less, or drop the messages"
+                    "400: a delay of 18446744073709551615us ± 18446744073709551615us can exceed 1min; use a shorter delay, or drop the messages"
                 ],
             ),
             (
                 delay(json!({ "jitter_ms": 5 })),
-                expect!["400: a jitter varies a delay; give the delay too"],
+                expect!["400: jitter requires a delay; specify the delay too"],
             ),
             (
                 json!({ "drop_percent": 101 }),
                 expect![
-                    "400: the request is not what is expected here: 101% is out of range; write a share from 0% to 100% at line 1 column 20"
+                    "400: invalid request body: 101% is out of range; use a value from 0% to 100% at line 1 column 20"
                 ],
             ),
             (
                 json!({ "drop": 1 }),
                 expect![
-                    "400: the request is not what is expected here: unknown field `drop`, expected one of `links`, `drop_percent`, `delay_ms`, `jitter_ms`, `for_ms` at line 1 column 7"
+                    "400: invalid request body: unknown field `drop`, expected one of `links`, `drop_percent`, `delay_ms`, `jitter_ms`, `for_ms` at line 1 column 7"
                 ],
             ),
         ] {
@@ -415,7 +411,7 @@ fn mistakes_are_named_before_anything_is_injected() {
             .check(
                 "/v1/chaos?scope=host",
                 elsewhere,
-                expect!["400: the link from beta to alpha is kept by beta, and this is alpha; ask without ?scope=host"],
+                expect!["400: the link from beta to alpha is owned by beta, but this host is alpha; send the request without ?scope=host"],
             )
             .await;
         assert!(cluster.faults(ALPHA).await.is_empty());

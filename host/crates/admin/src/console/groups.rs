@@ -281,16 +281,16 @@ mod tests {
                 "gamma 902000 follower 3 -",
                 "gamma 905000 follower 3 beta",
             ],
-            expect![[r"
+            expect![[r#"
                 term 2: alpha from 3.5 to 900
                 term 3: beta from 906 to now
                 beta won term 3 in 6000 us
-                     0 beta: misses its leader
-                  1000 beta: asks: term 3?
+                     0 beta: lost its leader
+                  1000 beta: campaigns for term 3
                   2000 gamma: in term 3
                   4000 beta: leads term 3
                   5000 gamma: follows beta
-                  6000 beta: takes writes"]],
+                  6000 beta: accepts writes"#]],
         );
     }
 

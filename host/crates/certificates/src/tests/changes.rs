@@ -55,7 +55,7 @@ async fn an_authority_is_replaced_while_hosts_of_both_talk() {
         .registrar()
         .retire()
         .expect_err("beta still uses the old CA");
-    expect!["still signed by an older authority: host beta; run `bookshop-host certs rotate FILE` first, with --client for clients"]
+    expect!["still signed by an older CA: host beta; run `bookshop-host certs rotate FILE` first, with --client for clients"]
         .assert_eq(&refusal.to_string());
     renew("beta");
     assert!(beta.reload().expect("usable"));
@@ -65,7 +65,7 @@ async fn an_authority_is_replaced_while_hosts_of_both_talk() {
     talk().await;
     assert!(beta.reload().expect("usable"));
     talk().await;
-    expect!["there is only one authority; nothing can be retired before `bookshop-host certs rotate FILE --authority`"]
+    expect!["there is only one CA, so nothing can be retired; run `bookshop-host certs rotate FILE --authority` first"]
         .assert_eq(&scene.registrar().retire().expect_err("only one CA is left").to_string());
 }
 
@@ -125,7 +125,7 @@ async fn files_that_are_broken_or_do_not_fit_never_take_effect() {
         &scene,
         "alpha.pem",
         half,
-        expect!["DIR/alpha.pem holds a block that is cut off"],
+        expect!["DIR/alpha.pem holds a truncated PEM block"],
     )
     .await;
     check(
@@ -146,21 +146,21 @@ async fn files_that_are_broken_or_do_not_fit_never_take_effect() {
         &scene,
         "alpha-key.pem",
         &scene.read("beta-key.pem"),
-        expect!["DIR/alpha-key.pem holds no key that fits DIR/alpha.pem; copy both files of one `bookshop-host certs` together"],
+        expect!["DIR/alpha-key.pem holds no key that matches DIR/alpha.pem; copy a matching certificate and key from `bookshop-host certs`"],
     )
     .await;
     check(
         &scene,
         "authority.pem",
         &other.read("authority.pem"),
-        expect!["DIR/alpha.pem is not signed by an authority of DIR/authority.pem (invalid peer certificate: UnknownIssuer); copy the files of one `bookshop-host certs` together"],
+        expect!["DIR/alpha.pem is not signed by a CA in DIR/authority.pem (invalid peer certificate: UnknownIssuer); copy a matching set of files from `bookshop-host certs`"],
     )
     .await;
     check(
         &scene,
         "authority.pem",
         "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n",
-        expect!["DIR/authority.pem holds something that is no certificate"],
+        expect!["DIR/authority.pem holds data that is not a certificate"],
     )
     .await;
     check(
@@ -193,7 +193,7 @@ async fn a_list_that_the_authority_did_not_sign_never_takes_effect() {
         &scene,
         "revoked.pem",
         &forged,
-        expect!["DIR/revoked.pem holds a list that its authority did not sign; restore it, or run `bookshop-host certs revoke` again"],
+        expect!["DIR/revoked.pem holds a revocation list that its CA did not sign; restore the file, or run `bookshop-host certs revoke` again"],
     )
     .await;
 }
@@ -207,14 +207,14 @@ async fn a_missing_file_is_named() {
         .remove(&scene.path("alpha-key.pem"))
         .expect("removed");
     let said = |name: &str| scene.plain(&scene.try_credentials(name).err().expect("refused"));
-    expect!["host alpha has no certificate: DIR/alpha-key.pem is missing; run `bookshop-host certs issue FILE alpha` where the authority's key is, and copy it here"].assert_eq(&said("alpha"));
-    expect!["host gamma has no certificate: DIR/gamma.pem is missing; run `bookshop-host certs issue FILE gamma` where the authority's key is, and copy it here"].assert_eq(&said("gamma"));
+    expect!["host alpha has no certificate: DIR/alpha-key.pem is missing; run `bookshop-host certs issue FILE alpha` on the machine that has the CA key, and copy the result here"].assert_eq(&said("alpha"));
+    expect!["host gamma has no certificate: DIR/gamma.pem is missing; run `bookshop-host certs issue FILE gamma` on the machine that has the CA key, and copy the result here"].assert_eq(&said("gamma"));
     scene
         .os
         .disk
         .remove(&scene.path("authority.pem"))
         .expect("removed");
-    expect!["there is no certificate authority in DIR; run `bookshop-host certs init FILE`, or copy the files that were made for this host there"].assert_eq(&said("beta"));
+    expect!["no certificate authority in DIR; run `bookshop-host certs init FILE`, or copy the files issued for this host into that directory"].assert_eq(&said("beta"));
 }
 
 #[tokio::test]
@@ -231,10 +231,10 @@ async fn a_host_does_not_start_with_a_certificate_that_nobody_takes() {
             .expect("refused")
             .to_string()
     };
-    expect!["the certificate of host alpha was revoked; run `bookshop-host certs rotate FILE alpha` if it may come back"]
+    expect!["the certificate of host alpha was revoked; to readmit it, run `bookshop-host certs rotate FILE alpha`"]
         .assert_eq(&said("alpha"));
     scene.clock.pass(366 * DAY);
-    expect!["the certificate of host beta ended on 2027-01-01; run `bookshop-host certs rotate FILE beta`"]
+    expect!["the certificate of host beta expired on 2027-01-01; run `bookshop-host certs rotate FILE beta`"]
         .assert_eq(&said("beta"));
 }
 
@@ -289,8 +289,8 @@ async fn a_watching_host_follows_and_says_each_thing_once() {
     changes.changed().await.expect("watched");
     look(2).await;
     expect![[r#"
-        error kept the old certificates, since the new ones cannot be used: DIR/alpha.pem holds no certificate
-        info took new certificates of DIR; this host's ends on 2026-02-10"#]]
+        error kept the old certificates because the new ones are unusable: DIR/alpha.pem holds no certificate
+        info loaded new certificates from DIR; this host's certificate expires on 2026-02-10"#]]
     .assert_eq(&lines(&scene, &log));
 }
 

@@ -158,14 +158,14 @@ fn nothing_is_overwritten_unasked() {
         &scene,
         registrar.init(&[host("gamma")], 9),
         expect![
-            "DIR/authority.pem already exists, and nothing is overwritten; run `bookshop-host certs rotate FILE` to replace certificates, with --authority to replace the authority"
+            "DIR/authority.pem already exists and will not be overwritten; run `bookshop-host certs rotate FILE` to replace certificates, or add --authority to replace the CA"
         ],
     );
     check(
         &scene,
         registrar.issue(&scene.host("alpha"), 9),
         expect![
-            "DIR/alpha.pem already exists, and nothing is overwritten; run `bookshop-host certs rotate FILE alpha` to replace it"
+            "DIR/alpha.pem already exists and will not be overwritten; run `bookshop-host certs rotate FILE alpha` to replace it"
         ],
     );
     scene
@@ -177,7 +177,7 @@ fn nothing_is_overwritten_unasked() {
         &scene,
         registrar.init(&[host("alpha")], 9),
         expect![
-            "DIR/alpha.pem already exists, and nothing is overwritten; it belongs to another authority; move it away first"
+            "DIR/alpha.pem already exists and will not be overwritten; it belongs to another CA; move it away first"
         ],
     );
     assert_eq!(scene.read("alpha.pem"), before);
@@ -212,7 +212,7 @@ fn a_folder_without_an_authority_is_left_as_it_is() {
         &scene,
         Registrar::open(&scene.folder, &scene.cluster, &scene.os),
         expect![
-            "there is no certificate authority in DIR; run `bookshop-host certs init FILE`, or copy the files that were made for this host there"
+            "no certificate authority in DIR; run `bookshop-host certs init FILE`, or copy the files issued for this host into that directory"
         ],
     );
     assert!(
@@ -223,7 +223,7 @@ fn a_folder_without_an_authority_is_left_as_it_is() {
         &scene,
         list(&scene.folder, &scene.cluster, &[], &scene.os),
         expect![
-            "there is no certificate authority in DIR; run `bookshop-host certs init FILE`, or copy the files that were made for this host there"
+            "no certificate authority in DIR; run `bookshop-host certs init FILE`, or copy the files issued for this host into that directory"
         ],
     );
 }
@@ -312,7 +312,7 @@ fn authorities_are_bounded() {
     check(
         &scene,
         registrar.add_authority(),
-        expect!["4 authorities are trusted already; run `bookshop-host certs retire FILE` first"],
+        expect!["4 CAs are already trusted; run `bookshop-host certs retire FILE` first"],
     );
 }
 

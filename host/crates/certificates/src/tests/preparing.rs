@@ -45,7 +45,7 @@ async fn development_on_one_machine_needs_no_command() {
     check(
         &scene,
         &two,
-        expect!["made a development authority in DIR, and certificates for alpha, beta"],
+        expect!["created a development CA in DIR, and certificates for alpha, beta"],
     );
     check(&scene, &two, expect!["made no certificates in DIR"]);
     let seen = connect(
@@ -73,7 +73,7 @@ fn hosts_that_others_can_reach_are_not_given_an_authority_unasked() {
         &scene,
         &config,
         expect![
-            "error: there is no certificate authority in DIR; run `bookshop-host certs init config/shop.toml`, or copy the files that were made for this host there"
+            "error: no certificate authority in DIR; run `bookshop-host certs init config/shop.toml`, or copy the files issued for this host into that directory"
         ],
     );
     assert!(
@@ -89,7 +89,7 @@ fn with_an_authority_hosts_of_any_address_are_given_what_is_missing() {
     check(
         &scene,
         &config,
-        expect!["made certificates in DIR for delta"],
+        expect!["created certificates in DIR for delta"],
     );
 }
 

@@ -70,16 +70,16 @@ fn a_key_prints_all_its_facts() {
     check(
         "service.NAME.retire-after",
         expect![[r#"
-        service.NAME.retire-after
-            whole number, default 1000, from 1 to 1000000
-            Calls after which a pooled instance is replaced, give or take a random part. Only with instance = "pooled"."#]],
+            service.NAME.retire-after
+                integer, default 1000, from 1 to 1000000
+                Number of calls after which a pooled instance is replaced, with random jitter. Requires instance = "pooled"."#]],
     );
     check(
         "service.NAME.grants",
         expect![[r#"
             service.NAME.grants
                 list of "http:HOST:PORT", "tcp:HOST:PORT", "listen:IP:PORT", "udp:HOST:PORT", "listen-udp:IP:PORT", "env:NAME", optional
-                What the component may reach outside. Nothing by default."#]],
+                External resources that the component may access. Nothing is granted by default."#]],
     );
 }
 

@@ -56,7 +56,7 @@ fn its_name_is_taken_only_where_it_runs() {
     check_text(
         &with_control("", service),
         expect![
-            "c:10:10: service.control: with cluster.control = true the host itself has a service of this name; give this one another"
+            "c:10:10: service.control: with cluster.control = true this name is reserved for a built-in service; rename this service"
         ],
     );
 }

@@ -27,13 +27,13 @@ fn one_machine_has_each_port_once_and_an_address_is_where_a_host_listens() {
     check_text(
         &machines("shop:7101", "shop:7102"),
         expect![[r#"
-        c:11:8: host.beta.http: 127.0.0.1:8080 is taken by host.alpha.http on line 5; give each a port of its own
-        c:13:7: host.beta.api: 127.0.0.1:7201 is taken by host.alpha.api on line 7; give each a port of its own"#]],
+            c:11:8: host.beta.http: 127.0.0.1:8080 is already used by host.alpha.http on line 5; use a different port for each
+            c:13:7: host.beta.api: 127.0.0.1:7201 is already used by host.alpha.api on line 7; use a different port for each"#]],
     );
     check_text(
         &(BASE.to_owned() + "listen = \"127.0.0.1\"\n"),
         expect![
-            "c:9:10: host.alpha.listen: peer has an address, at which the host listens; remove this key, or write the name of its machine there"
+            "c:9:10: host.alpha.listen: peer is an IP address, which the host already listens on; remove this key, or use the machine's name in peer"
         ],
     );
     check_text(

@@ -25,22 +25,22 @@ fn broken_syntax_is_located() {
     check_text(
         "[cluster\nname = \"x\"\n",
         expect![
-            "c:1:9: not valid TOML: unclosed table, expected `]`; see https://toml.io for how it is written"
+            "c:1:9: not valid TOML: unclosed table, expected `]`; see https://toml.io for the syntax"
         ],
     );
     check_text(
         "[cluster]\nname = bookshop\nname = \"a\"\n",
         expect![[r#"
-        c:2:8: not valid TOML: string values must be quoted, expected literal string; see https://toml.io for how it is written
-        c:3:1: name is written twice; keep one of them"#]],
+            c:2:8: not valid TOML: string values must be quoted, expected literal string; see https://toml.io for the syntax
+            c:3:1: name is defined twice; remove one of them"#]],
     );
     check_text(
         "[cluster]\nname = \"a\"\nname = \"b\"\n",
-        expect!["c:3:1: name is written twice; keep one of them"],
+        expect!["c:3:1: name is defined twice; remove one of them"],
     );
     check_text(
         "[service.a]\n[service.a]\n",
-        expect!["c:2:10: a is written twice; keep one of them"],
+        expect!["c:2:10: a is defined twice; remove one of them"],
     );
 }
 
@@ -122,50 +122,50 @@ fn a_wrong_type_says_what_to_write() {
         "[service.a]\nwasm = 3\nbuild = \"a\"\nhosts = 1\ninstance = true\nhttp = \"/\"\nlimits = []",
         expect![[r#"
             c:10:8: service.a.wasm: 3 is not a path; write it in quotes, for example "fraud_detection.wasm"
-            c:11:9: service.a.build: "a" is not a table; write keys in braces or below a header, for example { key = "value" }
-            c:12:9: service.a.hosts: 1 is not a choice of hosts; write "all" or a list of names, for example ["alpha", "beta"]
-            c:13:12: service.a.instance: true is not a way to keep instances; write "per-call", "per-request" or "pooled", for example "per-call"
-            c:14:8: service.a.http: "/" is not a table; write keys in braces or below a header, for example { path = "/" }
-            c:15:10: service.a.limits: [] is not a table; write keys in braces or below a header, for example { memory = "64MiB" }"#]],
+            c:11:9: service.a.build: "a" is not a table; write keys in braces or under a table header, for example { key = "value" }
+            c:12:9: service.a.hosts: 1 is not a host selection; write "all" or a list of names, for example ["alpha", "beta"]
+            c:13:12: service.a.instance: true is not an instance mode; write "per-call", "per-request" or "pooled", for example "per-call"
+            c:14:8: service.a.http: "/" is not a table; write keys in braces or under a table header, for example { path = "/" }
+            c:15:10: service.a.limits: [] is not a table; write keys in braces or under a table header, for example { memory = "64MiB" }"#]],
     );
     check(
         "[service.a]\nwasm = \"a.wasm\"\nconfig = { n = 0.8 }\ngrants = \"env:HOME\"\nlinks = 1",
         expect![[r#"
-        c:11:16: service.a.config.n: 0.8 is not text; write it in quotes, for example "0.8"
-        c:12:10: service.a.grants: "env:HOME" is not a list; write ["env:HOME"]
-        c:13:9: service.a.links: 1 is not a table; write keys in braces or below a header, for example { key = "value" }"#]],
+            c:11:16: service.a.config.n: 0.8 is not text; write it in quotes, for example "0.8"
+            c:12:10: service.a.grants: "env:HOME" is not a list; write ["env:HOME"]
+            c:13:9: service.a.links: 1 is not a table; write keys in braces or under a table header, for example { key = "value" }"#]],
     );
     check(
         "[service.a]\nwasm = \"a.wasm\"\ngrants = [1]\nhosts = [2]\nconfig = 5",
         expect![[r#"
             c:11:11: service.a.grants: 1 is not a grant; write "http:HOST:PORT", "tcp:HOST:PORT", "listen:IP:PORT", "udp:HOST:PORT", "listen-udp:IP:PORT" or "env:NAME", for example "http:api.example.org:443"
-            c:12:10: service.a.hosts: 2 is not a name; write lower-case letters, digits and single hyphens, a letter first, at most 63 characters, for example "fraud-detection"
-            c:13:10: service.a.config: 5 is not a table of texts; write keys in braces or below a header, for example { threshold = "0.8" }"#]],
+            c:12:10: service.a.hosts: 2 is not a name; write lower-case letters, digits and single hyphens, starting with a letter, at most 63 characters, for example "fraud-detection"
+            c:13:10: service.a.config: 5 is not a table of strings; write keys in braces or under a table header, for example { threshold = "0.8" }"#]],
     );
     check(
         "[service.a]\nwasm = \"a.wasm\"\n[service.a.limits]\nmemory = 32\ntime = 1.5\nqueue = \"9\"",
         expect![[r#"
-        c:12:10: service.a.limits.memory: 32 is not a size; write a number with B, KiB, MiB or GiB, for example "64MiB"
-        c:13:8: service.a.limits.time: 1.5 is not a duration; write a number with us, ms, s, min or h, for example "250ms"
-        c:14:9: service.a.limits.queue: "9" is not a whole number; write digits without quotes, for example 128"#]],
+            c:12:10: service.a.limits.memory: 32 is not a size; write a number with B, KiB, MiB or GiB, for example "64MiB"
+            c:13:8: service.a.limits.time: 1.5 is not a duration; write a number with us, ms, s, min or h, for example "250ms"
+            c:14:9: service.a.limits.queue: "9" is not an integer; write digits without quotes, for example 128"#]],
     );
     check(
         "[service]\na = 1",
         expect![[
-            r#"c:10:5: service.a: 1 is not a table; write keys in braces or below a header, for example { key = "value" }"#
+            r#"c:10:5: service.a: 1 is not a table; write keys in braces or under a table header, for example { key = "value" }"#
         ]],
     );
     check_text(
         "cluster = 1\nhost = 2\nservice = 3",
         expect![[r#"
-        c:1:11: cluster: 1 is not a table; write keys in braces or below a header, for example { name = "bookshop" }
-        c:2:1: host: 2 is not a list of tables; write one header in double brackets for each, for example [[host]]
-        c:3:11: service: 3 is not a table; write keys in braces or below a header, for example { key = "value" }"#]],
+            c:1:11: cluster: 1 is not a table; write keys in braces or under a table header, for example { name = "bookshop" }
+            c:2:1: host: 2 is not a list of tables; write a header in double brackets for each table, for example [[host]]
+            c:3:11: service: 3 is not a table; write keys in braces or under a table header, for example { key = "value" }"#]],
     );
     check_text(
         "[cluster]\nname = \"a\"\n[host]\nname = \"b\"",
         expect![
-            "c:3:2: host: [host] is not a list of tables; write one header in double brackets for each, for example [[host]]"
+            "c:3:2: host: [host] is not a list of tables; write a header in double brackets for each table, for example [[host]]"
         ],
     );
 }
@@ -182,29 +182,29 @@ fn a_wrong_value_says_what_to_write() {
     check(
         "[service.Fraud_Detection]\nwasm = \"\"",
         expect![[r#"
-        c:9:10: service.Fraud_Detection: "Fraud_Detection" is not a name; write lower-case letters, digits and single hyphens, a letter first, at most 63 characters, for example "fraud-detection"
-        c:10:8: service.Fraud_Detection.wasm: "" is not a path; write it in quotes, for example "fraud_detection.wasm""#]],
+            c:9:10: service.Fraud_Detection: "Fraud_Detection" is not a name; write lower-case letters, digits and single hyphens, starting with a letter, at most 63 characters, for example "fraud-detection"
+            c:10:8: service.Fraud_Detection.wasm: "" is not a path; write it in quotes, for example "fraud_detection.wasm""#]],
     );
     check(
         "[service.a]\nwasm = \"oci://r/a\"\nhosts = \"alpha\"\ninstance = \"per_call\"\nhttp = { path = \"api/\" }",
         expect![[r#"
             c:10:8: service.a.wasm: "oci://r/a" does not begin with a registry; write for example "ghcr.io/ann/greeter:1.0" or "ghcr.io/ann/greeter@sha256:…"
-            c:11:9: service.a.hosts: "alpha" is not a choice of hosts; write "all" or a list of names, for example ["alpha"]
-            c:12:12: service.a.instance: "per_call" is not a way to keep instances; write "per-call", "per-request" or "pooled", for example "per-call"
-            c:13:17: service.a.http.path: "api/" is not a path prefix; write a slash, then names divided by slashes, no slash at the end, for example "/api""#]],
+            c:11:9: service.a.hosts: "alpha" is not a host selection; write "all" or a list of names, for example ["alpha"]
+            c:12:12: service.a.instance: "per_call" is not an instance mode; write "per-call", "per-request" or "pooled", for example "per-call"
+            c:13:17: service.a.http.path: "api/" is not a path prefix; write a leading slash, then segments separated by slashes, with no trailing slash, for example "/api""#]],
     );
     check(
         "[service.a]\nwasm = \"x/a.wasm\"\nbuild = { cargo = \"-a\" }\ngrants = [\"HOME\", \"env:A\", \"env:A\"]",
         expect![[r#"
-            c:11:19: service.a.build.cargo: "-a" is not a name; write lower-case letters, digits and single hyphens, a letter first, at most 63 characters, for example "fraud-detection"
+            c:11:19: service.a.build.cargo: "-a" is not a name; write lower-case letters, digits and single hyphens, starting with a letter, at most 63 characters, for example "fraud-detection"
             c:12:11: service.a.grants: "HOME" is not a grant; write "http:HOST:PORT", "tcp:HOST:PORT", "listen:IP:PORT", "udp:HOST:PORT", "listen-udp:IP:PORT" or "env:NAME", for example "env:HOME"
             c:12:28: service.a.grants: "env:A" is granted twice; remove one"#]],
     );
     check(
         "[service.a]\nwasm = \"x/a.wasm\"\nbuild = { cargo = \"a\" }\nlinks = { \"shop/a\" = { to = \"a\" } }",
         expect![[r#"
-        c:10:8: service.a.wasm: "x/a.wasm" is a path, but build puts the component into cargo's target folder; write the name alone, for example "a.wasm"
-        c:12:11: service.a.links."shop/a": "shop/a" is not an interface; write namespace:package/interface in kebab-case, with or without @version, for example "bookshop:shop/suggestions""#]],
+            c:10:8: service.a.wasm: "x/a.wasm" is a path, but build writes the component to cargo's target directory; write only the file name, for example "a.wasm"
+            c:12:11: service.a.links."shop/a": "shop/a" is not an interface; write namespace:package/interface in kebab-case, with or without @version, for example "bookshop:shop/suggestions""#]],
     );
     check(
         "[service.a]\nwasm = \"a.wasm\"\nretire-after = 5",
@@ -215,9 +215,9 @@ fn a_wrong_value_says_what_to_write() {
     check(
         "[service.a]\nwasm = \"a.wasm\"\ninstance = \"pool\"\nretire-after = 0\nhosts = []",
         expect![[r#"
-            c:11:12: service.a.instance: "pool" is not a way to keep instances; write "per-call", "per-request" or "pooled", for example "per-call"
+            c:11:12: service.a.instance: "pool" is not an instance mode; write "per-call", "per-request" or "pooled", for example "per-call"
             c:12:16: service.a.retire-after: 0 is out of range; write a value from 1 to 1000000
-            c:13:9: service.a.hosts: no host is named; name one, or write "all""#]],
+            c:13:9: service.a.hosts: the list of hosts is empty; add a host, or write "all""#]],
     );
 }
 
@@ -242,7 +242,7 @@ fn a_boolean_has_no_quotes() {
     check_text(
         &format!("chaos = true\n{BASE}"),
         expect![
-            "c:1:9: chaos: true is not a table; write keys in braces or below a header, for example { enabled = false }"
+            "c:1:9: chaos: true is not a table; write keys in braces or under a table header, for example { enabled = false }"
         ],
     );
 }
@@ -264,7 +264,7 @@ fn addresses_are_checked() {
     check_text(
         &BASE.replace("127.0.0.1:9101", "0.0.0.0:9101"),
         expect![[
-            r#"c:8:9: host.alpha.admin: 0.0.0.0:9101 is no address by which others reach this host; write one of its own, or "127.0.0.1:9101" for this machine alone"#
+            r#"c:8:9: host.alpha.admin: other hosts cannot reach this host at 0.0.0.0:9101; write a specific address of this host, or "127.0.0.1:9101" for local access only"#
         ]],
     );
     check_text(
@@ -292,18 +292,20 @@ fn names_of_files_are_no_names_of_hosts() {
 fn hosts_do_not_meet() {
     check(
         &BETA.replace("beta", "alpha"),
-        expect!["c:10:8: host.name: the host on line 4 has this name too; give each host its own"],
+        expect![
+            "c:10:8: host.name: the host on line 4 has the same name; give each host a unique name"
+        ],
     );
     check(
         &BETA.replace("127.0.0.1:8081", "0.0.0.0:8080"),
         expect![
-            "c:11:8: host.beta.http: 0.0.0.0:8080 is taken by host.alpha.http on line 5; give each a port of its own"
+            "c:11:8: host.beta.http: 0.0.0.0:8080 is already used by host.alpha.http on line 5; use a different port for each"
         ],
     );
     check(
         &BETA.replace("127.0.0.1:8081", "127.0.0.1:9102"),
         expect![
-            "c:14:9: host.beta.admin: 127.0.0.1:9102 is taken by host.beta.http on line 11; give each a port of its own"
+            "c:14:9: host.beta.admin: 127.0.0.1:9102 is already used by host.beta.http on line 11; use a different port for each"
         ],
     );
     // Neither the same port on two machines nor port 0 is a conflict.
@@ -326,9 +328,9 @@ fn what_is_named_must_exist() {
     check(
         "[service.a]\nwasm = \"a.wasm\"\nhosts = [\"alpah\", \"gamma\", \"alpha\", \"alpha\"]",
         expect![[r#"
-        c:11:10: service.a.hosts: there is no host "alpah"; did you mean "alpha"? hosts of this file: alpha
-        c:11:19: service.a.hosts: there is no host "gamma"; hosts of this file: alpha
-        c:11:37: service.a.hosts: "alpha" is named twice; remove one"#]],
+            c:11:10: service.a.hosts: there is no host "alpah"; did you mean "alpha"? hosts of this file: alpha
+            c:11:19: service.a.hosts: there is no host "gamma"; hosts of this file: alpha
+            c:11:37: service.a.hosts: "alpha" is listed twice; remove one"#]],
     );
     check(
         "[service.pay]\nwasm = \"a.wasm\"\nlinks = { \"a:b/c\" = { to = \"pey\" }, \"a:b/d\" = { to = \"ledger\" } }",
@@ -352,7 +354,7 @@ fn one_prefix_has_one_service_on_each_host() {
             &service("b", "[\"beta\"]", "/x"),
         ),
         expect![
-            "c:22:17: service.b.http.path: a answers /x on host beta too; give one of them another path or other hosts"
+            "c:22:17: service.b.http.path: a also serves /x on host beta; give one of them a different path or different hosts"
         ],
     );
     check(
@@ -372,7 +374,7 @@ fn one_prefix_has_one_service_on_each_host() {
     check(
         "[service.a]\nwasm = \"a\"\nhttp = {}\n[service.b]\nwasm = \"b\"\nhttp = {}",
         expect![
-            "c:14:1: service.b.http: a answers / on host alpha too; give one of them another path or other hosts"
+            "c:14:1: service.b.http: a also serves / on host alpha; give one of them a different path or different hosts"
         ],
     );
 }
@@ -411,8 +413,8 @@ fn callers_exist_and_secrets_are_somewhere() {
         "[service.a]\nwasm = \"a.wasm\"\ncallers = [\"b\"]\n[service.c]\nwasm = \"c.wasm\"\ncallers = \"a\"\nconfig = { k = { fil = \"x\" } }",
         expect![[r#"
             c:11:12: service.a.callers: there is no service "b"; did you mean "a"? services of this file: a, c, api
-            c:14:11: service.c.callers: "a" is not a choice of callers; write "all" or a list of services, with "api" for programs outside, for example ["a"]
-            c:15:16: service.c.config.k: write text in quotes, or where each host finds it: { file = "secrets/token" } or { env = "TOKEN" }"#]],
+            c:14:11: service.c.callers: "a" is not a caller selection; write "all" or a list of services, with "api" for external clients, for example ["a"]
+            c:15:16: service.c.config.k: write a quoted string, or a source that each host reads: { file = "secrets/token" } or { env = "TOKEN" }"#]],
     );
 }
 
@@ -425,7 +427,7 @@ fn no_grant_leads_to_an_admin_interface() {
         let read = Config::read(Path::new("c"), |_| Ok(text));
         read.err().map(|error| error.to_string())
     };
-    expect![[r#"c:11:11: service.a.grants: "http:localhost:9101" leads to the admin interface of alpha, which can change anything of the cluster; no component may, so remove this grant"#]].assert_eq(&read("\"http:localhost:9101\"").unwrap_or_default());
+    expect![[r#"c:11:11: service.a.grants: "http:localhost:9101" points to the admin interface of alpha, which gives full control of the cluster; components may not access it, so remove this grant"#]].assert_eq(&read("\"http:localhost:9101\"").unwrap_or_default());
     for grant in [
         "tcp:127.0.0.1:9101",
         "tcp:0.0.0.0:9101",
@@ -448,20 +450,20 @@ fn a_component_is_made_by_cargo_or_by_a_command() {
     check(
         "[service.a]\nwasm = \"a.wasm\"\nbuild = { cargo = \"a\", command = \"make\" }",
         expect![
-            "c:11:24: service.a.build.command: cargo makes the component already; remove one of them"
+            "c:11:24: service.a.build.command: cannot be combined with cargo; remove one of them"
         ],
     );
     check(
         "[service.a]\nwasm = \"a.wasm\"\nbuild = { cargo = \"a\", watch = [\"src\"] }",
         expect![
-            "c:11:24: service.a.build.watch: cargo knows that itself; remove this key, or write command instead of cargo"
+            "c:11:24: service.a.build.watch: does not apply to cargo; remove this key, or use command instead of cargo"
         ],
     );
     check(
         "[service.a]\nbuild = { command = \" \" }",
         expect![[r#"
             c:10:1: service.a.build.output: is missing; name the file that the command writes, for example output = "greeter.wasm"
-            c:10:21: service.a.build.command: " " is no command; write what you would type in a shell"#]],
+            c:10:21: service.a.build.command: " " is not a command; write it as you would type it in a shell"#]],
     );
     check(
         "[service.a]\nwasm = \"a.wasm\"\nbuild = { command = \"make\", output = \"a.wasm\" }",
@@ -474,9 +476,9 @@ fn what_is_around_a_component_is_named_as_it_can_be() {
     check(
         "[service.a]\nwasm = \"a.wasm\"\nenv = { \"A B\" = \"1\", C = 2, D = { path = \"d\" } }\nargs = \"--verbose\"\nfiles = \"\"\nstdin = 3",
         expect![[r#"
-            c:11:1: service.a.env: "A B" cannot be the name of a variable; write one without = and without spaces
+            c:11:1: service.a.env: "A B" is not a valid variable name; write one without = or spaces
             c:11:26: service.a.env.C: 2 is not text; write it in quotes, for example "2"
-            c:11:33: service.a.env.D: write text in quotes, or where each host finds it: { file = "secrets/token" } or { env = "TOKEN" }
+            c:11:33: service.a.env.D: write a quoted string, or a source that each host reads: { file = "secrets/token" } or { env = "TOKEN" }
             c:12:8: service.a.args: "--verbose" is not a list; write ["--verbose"]
             c:13:9: service.a.files: "" is not a path; write it in quotes, for example "fraud_detection.wasm"
             c:14:9: service.a.stdin: 3 is not a path; write it in quotes, for example "fraud_detection.wasm""#]],
@@ -485,6 +487,6 @@ fn what_is_around_a_component_is_named_as_it_can_be() {
         "[service.a]\nwasm = \"a.wasm\"\nargs = [1]\nhttp = { path = \"/api/...\" }",
         expect![[r#"
             c:11:9: service.a.args: 1 is not text; write each in quotes, for example ["--verbose"]
-            c:12:17: service.a.http.path: "/api/..." has a wildcard, and here a path stands for all that is below it too; write "/api""#]],
+            c:12:17: service.a.http.path: "/api/..." has a wildcard, but a path already matches everything below it; write "/api""#]],
     );
 }

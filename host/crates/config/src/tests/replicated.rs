@@ -106,7 +106,7 @@ fn replicas_are_an_odd_number() {
     check(
         &replicated("replicas = \"1\""),
         expect![[
-            r#"c:11:27: service.a.replicated.replicas: "1" is not a whole number; write digits without quotes, for example 128"#
+            r#"c:11:27: service.a.replicated.replicas: "1" is not an integer; write digits without quotes, for example 128"#
         ]],
     );
     check(
@@ -118,7 +118,7 @@ fn replicas_are_an_odd_number() {
     check(
         "[service.a]\nwasm = \"a.wasm\"\nreplicated = 1",
         expect![
-            "c:11:14: service.a.replicated: 1 is not a table; write keys in braces or below a header, for example { replicas = 1 }"
+            "c:11:14: service.a.replicated: 1 is not a table; write keys in braces or under a table header, for example { replicas = 1 }"
         ],
     );
 }
@@ -144,9 +144,9 @@ fn a_replicated_service_reaches_nothing_outside() {
     check(
         "[service.a]\nwasm = \"a.wasm\"\nreplicated = { replicas = 1 }\nstorage = \"volatile\"\nhttp = {}\ngrants = [\"env:HOME\"]",
         expect![[r#"
-            c:12:1: service.a.storage: a replicated service keeps its state on disk, so it cannot be volatile; remove this key, or replicated
-            c:13:1: service.a.http: a replicated service answers no HTTP, since an answer could leave before what it rests on is safe on disk; remove this key, and let another service answer that calls this one
-            c:14:1: service.a.grants: a replicated service reaches nothing outside, since what it did there could not be taken back with the call; remove this key, and tell other services by bookshop:platform/outbox"#]],
+            c:12:1: service.a.storage: a replicated service stores its state on disk, so it cannot be volatile; remove either this key or replicated
+            c:13:1: service.a.http: a replicated service cannot serve HTTP, because a response could be sent before its writes are safely on disk; remove this key, and serve HTTP from another service that calls this one
+            c:14:1: service.a.grants: a replicated service has no external access, because external effects cannot be rolled back with the call; remove this key, and notify other services through bookshop:platform/outbox"#]],
     );
     check(
         "[service.a]\nwasm = \"a.wasm\"\nreplicated = { replicas = 1 }\ngrants = []\ninstance = \"pooled\"",
@@ -162,19 +162,19 @@ fn the_state_of_one_replica_is_on_one_host() {
     check(
         &service(""),
         expect![[
-            r#"c:17:1: service.a.replicated: the state of one replica is on one host, and this service has several; add hosts = ["alpha"]"#
+            r#"c:17:1: service.a.replicated: one replica needs exactly one host, but this service has several; add hosts = ["alpha"]"#
         ]],
     );
     check(
         &service("hosts = \"all\""),
         expect![[
-            r#"c:18:1: service.a.hosts: the state of one replica is on one host, and this service has several; write hosts = ["alpha"]"#
+            r#"c:18:1: service.a.hosts: one replica needs exactly one host, but this service has several; write hosts = ["alpha"]"#
         ]],
     );
     check(
         &service("hosts = [\"beta\", \"alpha\"]"),
         expect![[
-            r#"c:18:1: service.a.hosts: the state of one replica is on one host, and this service has several; write hosts = ["alpha"]"#
+            r#"c:18:1: service.a.hosts: one replica needs exactly one host, but this service has several; write hosts = ["alpha"]"#
         ]],
     );
     check(&service("hosts = [\"beta\"]"), expect![""]);
@@ -217,31 +217,31 @@ fn each_replica_has_a_host() {
     check(
         &service(5, 3, ""),
         expect![[
-            r#"c:35:1: service.a.replicated: 3 replicas are on 3 hosts, and this service has 5; add hosts = ["alpha", "beta", "gamma"]"#
+            r#"c:35:1: service.a.replicated: 3 replicas need exactly 3 hosts, but this service has 5; add hosts = ["alpha", "beta", "gamma"]"#
         ]],
     );
     check(
         &service(5, 3, "hosts = [\"delta\", \"beta\"]"),
         expect![[
-            r#"c:36:1: service.a.hosts: 3 replicas are on 3 hosts, and this service has 2; write hosts = ["beta", "delta", "alpha"]"#
+            r#"c:36:1: service.a.hosts: 3 replicas need exactly 3 hosts, but this service has 2; write hosts = ["beta", "delta", "alpha"]"#
         ]],
     );
     check(
         &service(3, 1, "hosts = [\"beta\", \"alpha\"]"),
         expect![[
-            r#"c:24:1: service.a.hosts: the state of one replica is on one host, and this service has several; write hosts = ["alpha"]"#
+            r#"c:24:1: service.a.hosts: one replica needs exactly one host, but this service has several; write hosts = ["alpha"]"#
         ]],
     );
     check(
         &service(2, 3, ""),
         expect![
-            "c:17:1: service.a.replicated: 3 replicas need 3 hosts, and this file has 2; add hosts, or write replicas = 1"
+            "c:17:1: service.a.replicated: 3 replicas need 3 hosts, but this file has 2; add hosts, or write replicas = 1"
         ],
     );
     check(
         &service(4, 5, "hosts = [\"alpha\"]"),
         expect![
-            "c:29:1: service.a.replicated: 5 replicas need 5 hosts, and this file has 4; add hosts, or write replicas = 3"
+            "c:29:1: service.a.replicated: 5 replicas need 5 hosts, but this file has 4; add hosts, or write replicas = 3"
         ],
     );
 }
@@ -253,13 +253,13 @@ fn an_election_waits_for_several_heartbeats() {
     check_text(
         &cluster("heartbeat-interval = \"41ms\""),
         expect![[
-            r#"c:3:1: cluster.heartbeat-interval: election-timeout (200ms) is less than 5 times heartbeat-interval (41ms), so one late heartbeat would end a leader; write election-timeout = "205ms" or more, or a shorter heartbeat-interval"#
+            r#"c:3:1: cluster.heartbeat-interval: election-timeout (200ms) is less than 5 times heartbeat-interval (41ms), so one late heartbeat would trigger an election; write election-timeout = "205ms" or more, or a shorter heartbeat-interval"#
         ]],
     );
     check_text(
         &cluster("heartbeat-interval = \"5ms\"\nelection-timeout = \"24ms\""),
         expect![[
-            r#"c:4:1: cluster.election-timeout: election-timeout (24ms) is less than 5 times heartbeat-interval (5ms), so one late heartbeat would end a leader; write election-timeout = "25ms" or more, or a shorter heartbeat-interval"#
+            r#"c:4:1: cluster.election-timeout: election-timeout (24ms) is less than 5 times heartbeat-interval (5ms), so one late heartbeat would trigger an election; write election-timeout = "25ms" or more, or a shorter heartbeat-interval"#
         ]],
     );
 }
@@ -277,24 +277,26 @@ fn queries_are_named_once_and_whole() {
     );
     check(
         &queries("[\"a:b/c.d\", \"a:b/c.d\"]"),
-        expect![[r#"c:11:52: service.a.replicated.queries: "a:b/c.d" is named twice; remove one"#]],
+        expect![[
+            r#"c:11:52: service.a.replicated.queries: "a:b/c.d" is listed twice; remove one"#
+        ]],
     );
     check(
         &queries("[\"a:b/c@0.1.2\", \"a:b/c@0.1.3\"]"),
         expect![[
-            r#"c:11:56: service.a.replicated.queries: "a:b/c@0.1" is named twice; remove one"#
+            r#"c:11:56: service.a.replicated.queries: "a:b/c@0.1" is listed twice; remove one"#
         ]],
     );
     check(
         &queries("[\"a:b/c\", \"a:b/c.d\"]"),
         expect![[
-            r#"c:11:50: service.a.replicated.queries: "a:b/c.d" is part of "a:b/c"; remove one"#
+            r#"c:11:50: service.a.replicated.queries: "a:b/c.d" is already covered by "a:b/c"; remove one"#
         ]],
     );
     check(
         &queries("[\"a:b/c@0.1.2.d\", \"a:b/c\"]"),
         expect![[
-            r#"c:11:58: service.a.replicated.queries: "a:b/c@0.1.d" is part of "a:b/c"; remove one"#
+            r#"c:11:58: service.a.replicated.queries: "a:b/c@0.1.d" is already covered by "a:b/c"; remove one"#
         ]],
     );
     check(
@@ -306,8 +308,8 @@ fn queries_are_named_once_and_whole() {
     check(
         &queries("[\"depth\", 5]"),
         expect![[r#"
-        c:11:41: service.a.replicated.queries: "depth" is not an interface or a function of one; write namespace:package/interface or namespace:package/interface.function in kebab-case, with or without @version, for example "bookshop:shop/order-queue.depth"
-        c:11:50: service.a.replicated.queries: 5 is not an interface or a function of one; write namespace:package/interface or namespace:package/interface.function in kebab-case, with or without @version, for example "bookshop:shop/order-queue.depth""#]],
+            c:11:41: service.a.replicated.queries: "depth" is not an interface or function name; write namespace:package/interface or namespace:package/interface.function in kebab-case, with or without @version, for example "bookshop:shop/order-queue.depth"
+            c:11:50: service.a.replicated.queries: 5 is not an interface or function name; write namespace:package/interface or namespace:package/interface.function in kebab-case, with or without @version, for example "bookshop:shop/order-queue.depth""#]],
     );
 }
 
@@ -341,13 +343,13 @@ fn a_service_is_divided_by_an_argument() {
     check(
         &with("partitions = 8"),
         expect![[
-            r#"c:11:62: service.a.replicated.partitions: by is missing: the name of the argument by which calls find their partition; add by = "order-id", for example"#
+            r#"c:11:62: service.a.replicated.partitions: by is missing: it names the argument that selects a call's partition; add by = "order-id", for example"#
         ]],
     );
     check(
         &with("by = \"id\""),
         expect![
-            "c:11:62: service.a.replicated.by: the service is not divided; write partitions = 8, for example, or remove this"
+            "c:11:62: service.a.replicated.by: the service is not partitioned; write partitions = 8, for example, or remove this key"
         ],
     );
     check(
@@ -365,13 +367,13 @@ fn a_service_is_divided_by_an_argument() {
     check(
         &with("partitions = 2, by = \"Order Id\""),
         expect![[
-            r#"c:11:83: service.a.replicated.by: "Order Id" is not a name; write lower-case letters, digits and single hyphens, a letter first, at most 63 characters, for example "fraud-detection""#
+            r#"c:11:83: service.a.replicated.by: "Order Id" is not a name; write lower-case letters, digits and single hyphens, starting with a letter, at most 63 characters, for example "fraud-detection""#
         ]],
     );
     check(
         &with("partitions = 2, by = \"id\", across = [\"a:b/c.g\"]"),
         expect![[
-            r#"c:11:99: service.a.replicated.across: "a:b/c.g" is not among queries; only what reads can ask all partitions, so add it there, or remove it here"#
+            r#"c:11:99: service.a.replicated.across: "a:b/c.g" is not in queries; only read-only functions can be sent to all partitions, so add it to queries or remove it here"#
         ]],
     );
 }

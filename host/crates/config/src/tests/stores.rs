@@ -48,7 +48,7 @@ fn a_store_that_is_not_there_comes_with_what_to_add() {
     check(
         shop,
         expect![[
-            r#"c:11:22: service.shop.stores.default: there is no store "session"; add a section [store.session], and below it replicas = 1"#
+            r#"c:11:22: service.shop.stores.default: there is no store "session"; add a section [store.session] with replicas = 1"#
         ]],
     );
     check(
@@ -80,19 +80,19 @@ fn what_makes_no_sense_is_refused_where_it_stands() {
     check(
         &format!("{BETA}{SESSIONS}"),
         expect![[
-            r#"c:15:8: store.sessions: the state of one replica is on one host, and this store has several; add hosts = ["alpha"]"#
+            r#"c:15:8: store.sessions: one replica needs exactly one host, but this store has several; add hosts = ["alpha"]"#
         ]],
     );
     check(
         &format!("{SESSIONS}[service.sessions]\nwasm = \"s.wasm\"\n"),
-        expect!["c:9:8: store.sessions: a service has this name too; give the store another"],
+        expect!["c:9:8: store.sessions: a service has the same name; rename the store"],
     );
     check(
         &format!(
             "{SESSIONS}[service.a]\nwasm = \"a.wasm\"\nstores = {{ default = \"sessions\" }}\nreplicated = {{ replicas = 1 }}\n"
         ),
         expect![
-            "c:13:1: service.a.stores: a replicated service keeps what it sets by wasi:keyvalue in its own state; remove this key, or replicated"
+            "c:13:1: service.a.stores: a replicated service stores its wasi:keyvalue data in its own state; remove either this key or replicated"
         ],
     );
     check(
@@ -100,7 +100,7 @@ fn what_makes_no_sense_is_refused_where_it_stands() {
             "{SESSIONS}[service.a]\nwasm = \"a.wasm\"\nstores = \"sessions\"\ncallers = [\"sessions\"]\n"
         ),
         expect![[r#"
-            c:13:10: service.a.stores: "sessions" is not a table of stores; write the name that the component opens, and the store that it gets, for example { default = "sessions" }
+            c:13:10: service.a.stores: "sessions" is not a table of stores; write each bucket name that the component opens, with the store it maps to, for example { default = "sessions" }
             c:14:12: service.a.callers: there is no service "sessions"; services of this file: a, api"#]],
     );
 }

@@ -123,7 +123,7 @@ fn services_come_and_go() {
         &two,
         expect![[r#"
             - service fraud
-            - service store; what it keeps is lost on alpha
+            - service store; its data is lost on alpha
             + service reviews (on alpha, beta)"#]],
     );
     check(
@@ -142,7 +142,7 @@ fn services_come_and_go() {
             "[service.store]\nwasm = \"s.wasm\"\nhosts = [\"alpha\"]\n",
         ),
         expect![[r#"
-            ~ service store: replicated.replicas 1 → unset; what it keeps is lost on alpha
+            ~ service store: replicated.replicas 1 → unset; its data is lost on alpha
             ~ service store: replicated.queries  → unset
             ~ service store: replicated.session-age 24h → unset
             ~ service store: replicated.sessions 16MiB → unset"#]],
@@ -168,8 +168,8 @@ fn stores_are_shown_as_the_file_has_them() {
         &service,
         DataLossPolicy::Refused,
         expect![[r#"
-        store.a: is not in the file any more, so all that it keeps would be lost; write a backup (`bookshop-host backup`), then say --accept-data-loss
-        store.b: is something else now, so all that it keeps would be lost; write a backup (`bookshop-host backup`), then say --accept-data-loss"#]],
+            store.a: is no longer in the file, so all its data would be lost; make a backup (`bookshop-host backup`), then pass --accept-data-loss
+            store.b: has changed between service and store, so all its data would be lost; make a backup (`bookshop-host backup`), then pass --accept-data-loss"#]],
     );
 }
 
@@ -252,7 +252,7 @@ fn what_a_running_cluster_cannot_do_is_refused_where_it_stands() {
         &one.replace("\"shop\"", "\"bookshop\""),
         DataLossPolicy::Refused,
         expect![[
-            r#"config/shop.toml:2:1: cluster.name: a cluster that runs keeps its name, which is in its hosts' certificates; write name = "shop""#
+            r#"config/shop.toml:2:1: cluster.name: a running cluster cannot be renamed, because its name is in the hosts' certificates; write name = "shop""#
         ]],
     );
     check_refused(
@@ -260,7 +260,7 @@ fn what_a_running_cluster_cannot_do_is_refused_where_it_stands() {
         &one.replace("control = true\n", "control = true\ndata = \"elsewhere\"\n"),
         DataLossPolicy::Refused,
         expect![
-            "config/shop.toml:4:1: cluster.data: hosts keep their data where it is, in config/bookshop-data; to move it, stop all hosts, move the folder, and start them with this file"
+            "config/shop.toml:4:1: cluster.data: the data directory of running hosts cannot change from config/bookshop-data; to move it, stop all hosts, move the directory, and start them with this file"
         ],
     );
     check_refused(
@@ -268,7 +268,7 @@ fn what_a_running_cluster_cannot_do_is_refused_where_it_stands() {
         &one.replace("control = true\n", ""),
         DataLossPolicy::Accepted,
         expect![
-            "config/shop.toml:1:2: cluster.control: a cluster that keeps its own state goes on to; write control = true"
+            "config/shop.toml:1:2: cluster.control: control cannot be turned off once enabled; write control = true"
         ],
     );
 }
@@ -305,7 +305,7 @@ fn what_is_kept_is_lost_only_if_somebody_says_so() {
         &without,
         DataLossPolicy::Refused,
         expect![
-            "config/shop.toml:9:2: service.store: is not in the file any more, so all that it keeps would be lost; write a backup (`bookshop-host backup`), then say --accept-data-loss"
+            "config/shop.toml:9:2: service.store: is no longer in the file, so all its data would be lost; make a backup (`bookshop-host backup`), then pass --accept-data-loss"
         ],
     );
     check_refused(&one, &without, DataLossPolicy::Accepted, expect![""]);
@@ -314,7 +314,7 @@ fn what_is_kept_is_lost_only_if_somebody_says_so() {
         &one.replace("replicated = { replicas = 1 }\n", ""),
         DataLossPolicy::Refused,
         expect![
-            "config/shop.toml:11:10: service.store: is not replicated any more, so all that it keeps would be lost; write a backup (`bookshop-host backup`), then say --accept-data-loss"
+            "config/shop.toml:11:10: service.store: is no longer replicated, so all its data would be lost; make a backup (`bookshop-host backup`), then pass --accept-data-loss"
         ],
     );
     // A stateless service may be removed.
@@ -335,7 +335,7 @@ fn one_of_the_hosts_with_a_state_stays() {
         &moved,
         DataLossPolicy::Accepted,
         expect![
-            "config/shop.toml:17:1: service.store.hosts: none of the hosts that have its state (alpha) stays; change the hosts in two steps, with one of them in both"
+            "config/shop.toml:17:1: service.store.hosts: none of the hosts that have its state (alpha) remains; change the hosts in two steps, keeping one of them each time"
         ],
     );
 }
@@ -350,7 +350,7 @@ fn partitions_only_become_more_and_keep_their_argument() {
         &eight,
         DataLossPolicy::Accepted,
         expect![
-            "config/shop.toml:12:30: service.store.replicated.partitions: the state of service store was written without by, so nothing says which partition a key belongs to; remove partitions, by and across, or divide a service of another name and copy the data by its functions"
+            "config/shop.toml:12:30: service.store.replicated.partitions: the state of service store was written without by, so its keys cannot be assigned to partitions; remove partitions, by and across, or create a partitioned service under another name and copy the data through its functions"
         ],
     );
     check_refused(
@@ -358,7 +358,7 @@ fn partitions_only_become_more_and_keep_their_argument() {
         &one,
         DataLossPolicy::Accepted,
         expect![
-            "config/shop.toml:12:1: service.store.replicated.partitions: the state of service store is divided; write partitions = 8, and by as it was"
+            "config/shop.toml:12:1: service.store.replicated.partitions: the state of service store is partitioned; write partitions = 8, and restore the previous value of by"
         ],
     );
     let sixteen = with(", partitions = 16, by = \"id\"");
@@ -368,7 +368,7 @@ fn partitions_only_become_more_and_keep_their_argument() {
         &eight,
         DataLossPolicy::Accepted,
         expect![
-            "config/shop.toml:12:30: service.store.replicated.partitions: the state of service store is in 16 partitions, which cannot become fewer; write partitions = 16, or more"
+            "config/shop.toml:12:30: service.store.replicated.partitions: the state of service store has 16 partitions, and that number cannot be reduced; write partitions = 16, or more"
         ],
     );
     let other = with(", partitions = 8, by = \"name\"");
@@ -377,7 +377,7 @@ fn partitions_only_become_more_and_keep_their_argument() {
         &other,
         DataLossPolicy::Accepted,
         expect![[
-            r#"config/shop.toml:12:30: service.store.replicated.partitions: calls would look for what is kept in other partitions than where it is; write by = "id""#
+            r#"config/shop.toml:12:30: service.store.replicated.partitions: changing the partition key would route calls to partitions that do not hold their data; write by = "id""#
         ]],
     );
     let across = with(", partitions = 8, by = \"id\", across = []");

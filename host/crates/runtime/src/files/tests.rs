@@ -96,7 +96,7 @@ fn nothing_else_of_the_disk_is_read() {
             PLENTY,
             |folder| symlink(target, folder.join("site/link")).expect("linked"),
             expect![
-                "…/site/link leads out of the folder of the service, or around in it; put there what it leads to"
+                "…/site/link points outside the service's directory or forms a cycle; replace the link with its target"
             ],
         );
     }
@@ -108,7 +108,7 @@ fn more_than_the_limit_is_refused() {
         1_100,
         |folder| fs::write(folder.join("site/large"), [b'x'; 200]).expect("written"),
         expect![
-            "files and stdin take more than 1100 bytes; raise limits.files, or remove what the service does not need"
+            "files and stdin exceed 1100 bytes; raise limits.files, or remove files that the service does not need"
         ],
     );
 }
@@ -119,7 +119,7 @@ fn what_is_missing_is_named_with_what_to_do() {
         PLENTY,
         |folder| fs::remove_dir_all(folder.join("site")).expect("removed"),
         expect![
-            "cannot read …/site on this host; what `files` and `stdin` name has to be on every host that runs the service"
+            "cannot read …/site on this host; the paths in `files` and `stdin` must exist on every host that runs the service"
         ],
     );
     check(

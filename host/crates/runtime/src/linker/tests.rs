@@ -77,21 +77,21 @@ fn timers_need_a_replicated_service_that_hears_them() {
         "",
         TIMERS,
         expect![[
-            r#"a imports bookshop:platform/timers@0.1.0, which it is not granted; add to [service.a]: replicated = { replicas = 1 } # with several hosts also hosts = ["HOST"], or replicas = 3 and three of them: each has the state"#
+            r#"a imports bookshop:platform/timers@0.1.0, which it is not granted; add to [service.a]: replicated = { replicas = 1 } # with several hosts, add hosts = ["HOST"], or use replicas = 3 and three hosts: each holds the state"#
         ]],
     );
     check(
         "storage = \"volatile\"",
         TIMERS,
         expect![[
-            r#"a imports bookshop:platform/timers@0.1.0, which it is not granted; add to [service.a]: replicated = { replicas = 1 } # with several hosts also hosts = ["HOST"], or replicas = 3 and three of them: each has the state"#
+            r#"a imports bookshop:platform/timers@0.1.0, which it is not granted; add to [service.a]: replicated = { replicas = 1 } # with several hosts, add hosts = ["HOST"], or use replicas = 3 and three hosts: each holds the state"#
         ]],
     );
     check(
         REPLICATED,
         TIMERS,
         expect![
-            "a imports bookshop:platform/timers@0.1.0, for which the host calls bookshop:platform/timer-handler of the same component; export that"
+            "a imports bookshop:platform/timers@0.1.0, for which the host calls back bookshop:platform/timer-handler; export that interface from the same component"
         ],
     );
 }
@@ -123,21 +123,21 @@ fn queries_are_among_the_exports() {
         &queries("\"bookshop:shop/order-queue.deph\""),
         &queue,
         expect![
-            "a has bookshop:shop/order-queue.deph among its queries and does not export it; it exports bookshop:shop/order-queue.depth"
+            "a lists bookshop:shop/order-queue.deph in queries but does not export it; it exports bookshop:shop/order-queue.depth"
         ],
     );
     check(
         &queries("\"bookshop:shop/order-queue@0.2.0.depth\""),
         &queue,
         expect![
-            "a has bookshop:shop/order-queue@0.2.depth among its queries and does not export it; it exports bookshop:shop/order-queue.depth"
+            "a lists bookshop:shop/order-queue@0.2.depth in queries but does not export it; it exports bookshop:shop/order-queue.depth"
         ],
     );
     check(
         &queries("\"bookshop:shop/orders\""),
         "",
         expect![
-            "a has bookshop:shop/orders among its queries and does not export it; it exports nothing that services call"
+            "a lists bookshop:shop/orders in queries but does not export it; it exports no functions that services can call"
         ],
     );
 }
@@ -164,21 +164,21 @@ fn every_function_of_a_divided_service_finds_its_partition() {
         &with("by = \"id\""),
         DIVIDED,
         expect![[
-            r#"a is divided by "id", and a:b/queue.depth has no argument of that name, nor a record with such a field: no call of it would find its partition; give it that argument, or, if it is a query that answers with a list, name it in across"#
+            r#"a is partitioned by "id", but a:b/queue.depth has no argument or record field of that name: calls to it cannot be routed to a partition; add that argument, or, if it is a query that returns a list, add it to across"#
         ]],
     );
     check(
         &with("by = \"no\""),
         DIVIDED,
         expect![[
-            r#"a is divided by "no", and a:b/queue.depth has no argument of that name, nor a record with such a field: no call of it would find its partition; give it that argument, or, if it is a query that answers with a list, name it in across"#
+            r#"a is partitioned by "no", but a:b/queue.depth has no argument or record field of that name: calls to it cannot be routed to a partition; add that argument, or, if it is a query that returns a list, add it to across"#
         ]],
     );
     check(
         &with("by = \"id\", across = [\"a:b/queue.depth\"]"),
         DIVIDED,
         expect![
-            "a has a:b/queue.depth in across, and the answers of several partitions can only be joined if they are lists; have it answer with a list, or give it the argument that by names"
+            "a lists a:b/queue.depth in across, but results from several partitions can only be merged if they are lists; make it return a list, or add the argument that `by` names"
         ],
     );
     let without = DIVIDED.replace(" (export \"depth\" (func $depth))", "");
@@ -196,7 +196,7 @@ fn a_handler_is_no_query() {
         "replicated = { replicas = 1, queries = [\"bookshop:platform/timer-handler\"] }",
         &queue("bookshop:platform/timer-handler@0.1.0"),
         expect![
-            "a has bookshop:platform/timer-handler among its queries and does not export it; it exports nothing that services call"
+            "a lists bookshop:platform/timer-handler in queries but does not export it; it exports no functions that services can call"
         ],
     );
 }
@@ -208,7 +208,7 @@ fn requests_go_to_handlers_only() {
         http,
         &queue("bookshop:shop/order-queue@0.1.0"),
         expect![
-            "a has http and exports no handler of requests; remove http, or build the component for wasi:http/incoming-handler@0.2 or wasi:http/handler@0.3"
+            "a has http but exports no HTTP handler; remove http, or build the component for wasi:http/incoming-handler@0.2 or wasi:http/handler@0.3"
         ],
     );
     for lines in [http, ""] {
@@ -216,7 +216,7 @@ fn requests_go_to_handlers_only() {
             lines,
             &queue("wasi:http/handler@0.3.0-rc-2026-03-15"),
             expect![
-                "a exports wasi:http/handler@0.3.0-rc-2026-03-15, a draft that this host does not know; build it again with tools for WASI 0.2 or 0.3.0"
+                "a exports wasi:http/handler@0.3.0-rc-2026-03-15, a draft that this host does not support; rebuild it with tools for WASI 0.2 or 0.3.0"
             ],
         );
     }
@@ -238,14 +238,14 @@ fn another_version_is_answered_with_those_that_link() {
         "",
         &config("0.3.0"),
         expect![
-            "a imports wasi:config/store@0.3.0, but the host has wasi:config in version 0.2.0-draft and 0.2.0-rc.1; build it against a version that is there"
+            "a imports wasi:config/store@0.3.0, but the host has wasi:config in version 0.2.0-draft and 0.2.0-rc.1; build it against an available version"
         ],
     );
     check(
         "",
         &TIMERS.replace("0.1.0", "0.2.0"),
         expect![
-            "a imports bookshop:platform/timers@0.2.0, but the host has bookshop:platform in version 0.1.x; build it against a version that is there"
+            "a imports bookshop:platform/timers@0.2.0, but the host has bookshop:platform in version 0.1.x; build it against an available version"
         ],
     );
 }

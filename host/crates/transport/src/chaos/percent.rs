@@ -117,19 +117,19 @@ mod tests {
         check(
             "20",
             expect![[
-                r#""20" is not a share of messages; write a number with a percent sign, for example 20%"#
+                r#""20" is not a percentage; write a number with a percent sign, for example 20%"#
             ]],
         );
         check(
             "0.5 %",
             expect![[
-                r#""0.5 %" is not a share of messages; write a number with a percent sign, for example 0.5%"#
+                r#""0.5 %" is not a percentage; write a number with a percent sign, for example 0.5%"#
             ]],
         );
         check(
             "half",
             expect![[
-                r#""half" is not a share of messages; write a number with a percent sign, for example 20%"#
+                r#""half" is not a percentage; write a number with a percent sign, for example 20%"#
             ]],
         );
         for text in ["", "%", "-1%", "nan%", "inf%", "1e1%", ".%"] {
@@ -137,11 +137,11 @@ mod tests {
         }
         check(
             "101%",
-            expect!["101% is out of range; write a share from 0% to 100%"],
+            expect!["101% is out of range; use a value from 0% to 100%"],
         );
         check(
             "0.00001%",
-            expect!["0.00001% is less than can be told apart; write 0.0001% or more"],
+            expect!["0.00001% is below the smallest step; use 0.0001% or more"],
         );
     }
 

@@ -290,8 +290,7 @@ fn nothing_is_injected_unless_the_configuration_allows_it() {
     for chaos in ["", "[chaos]\n", "[chaos]\nenabled = false\n"] {
         let chaos = fixture(chaos, 7).chaos;
         let refused = chaos.set(BETA, drop_share("100%", None)).expect_err("off");
-        expect!["faults can be injected only with `[chaos] enabled = true` in config/cluster.toml (two lines: the header, then the key); add them and start the hosts again"]
-            .assert_eq(&refused.to_string());
+        expect!["fault injection requires `[chaos] enabled = true` in config/cluster.toml (two lines: the header, then the key); add them and restart the hosts"].assert_eq(&refused.to_string());
         assert_eq!(chaos.heal(BETA), Err(refused));
         assert_eq!(chaos.fate(BETA), MessageAction::Deliver);
     }
@@ -303,19 +302,19 @@ fn faults_have_bounds() {
     check(Delay::new(ms(60_000), ms(0)), expect!["60000ms"]);
     check(
         Delay::new(ms(60_001), ms(0)),
-        expect!["a delay of 60001ms can be longer than 1min; write less, or drop the messages"],
+        expect!["a delay of 60001ms can exceed 1min; use a shorter delay, or drop the messages"],
     );
     check(Delay::new(ms(30_000), ms(30_000)), expect!["30000ms"]);
     check(
         Delay::new(ms(30_001), ms(30_000)),
         expect![
-            "a delay of 30001ms ± 30s can be longer than 1min; write less, or drop the messages"
+            "a delay of 30001ms ± 30s can exceed 1min; use a shorter delay, or drop the messages"
         ],
     );
     check(
         Delay::new(ms(10), ms(11)),
         expect![
-            "the jitter 11ms is more than the delay 10ms, so some messages would have to leave before they are sent; lower the jitter"
+            "the jitter 11ms exceeds the delay 10ms, so some delays would be negative; lower the jitter"
         ],
     );
 }
@@ -335,12 +334,12 @@ fn a_fault_does_something_for_a_while() {
     let message = |result: Result<(), ChaosError>| result.expect_err("refused").to_string();
     assert_eq!(fault(Some(LASTS_MAX)), Ok(()));
     expect![
-        "a fault can end by itself after 24h at most; without a time it lasts until it is healed"
+        "a fault's duration can be at most 24h; without a duration it lasts until it is healed"
     ]
     .assert_eq(&message(fault(Some(LASTS_MAX + Duration::from_millis(1)))));
-    expect!["a fault that ends at once does nothing; write a longer time"]
+    expect!["a fault with zero duration has no effect; use a longer duration"]
         .assert_eq(&message(fault(Some(Duration::ZERO))));
-    expect!["nothing to inject; say what share of messages to drop, or how long to delay them"]
+    expect!["nothing to inject; specify a percentage of messages to drop, or a delay"]
         .assert_eq(&message(Fault::new(None, None, None).map(drop)));
 }
 
@@ -348,5 +347,6 @@ fn a_fault_does_something_for_a_while() {
 fn a_host_has_no_link_to_itself() {
     let chaos = enabled(7).chaos;
     let refused = chaos.set(0, drop_share("100%", None)).expect_err("refused");
-    expect!["alpha has no link to itself; name two hosts"].assert_eq(&refused.to_string());
+    expect!["alpha has no link to itself; name two different hosts"]
+        .assert_eq(&refused.to_string());
 }

@@ -73,23 +73,23 @@ fn numbers_and_their_ranges() {
     check(
         "u8",
         "256",
-        expect!["$: expected a whole number (u8), found the number 256"],
+        expect!["$: expected an integer (u8), found the number 256"],
     );
     check("s8", "-128", expect!["-128"]);
     check(
         "u32",
         "-1",
-        expect!["$: expected a whole number (u32), found the number -1"],
+        expect!["$: expected an integer (u32), found the number -1"],
     );
     check(
         "s32",
         "1.5",
-        expect!["$: expected a whole number (s32), found the number 1.5"],
+        expect!["$: expected an integer (s32), found the number 1.5"],
     );
     check(
         "u16",
         "\"1\"",
-        expect![[r#"$: expected a whole number (u16), found the text "1""#]],
+        expect![[r#"$: expected an integer (u16), found the string "1""#]],
     );
 }
 
@@ -110,7 +110,7 @@ fn wide_numbers_are_text_where_other_programs_would_lose_digits() {
         "u64",
         "\"18446744073709551616\"",
         expect![[
-            r#"$: expected a whole number (u64), as a number or as text, found the text "18446744073709551616""#
+            r#"$: expected an integer (u64), as a number or a string, found the string "18446744073709551616""#
         ]],
     );
     let ty = type_of("u64");
@@ -151,16 +151,16 @@ fn bytes_are_numbers_a_text_or_base64() {
     refused(
         json!({ "base64": "Yf8" }),
         expect![
-            "$.base64: expected a text in base64 (RFC 4648, section 4), with its padding and without line ends"
+            "$.base64: expected a base64 string (RFC 4648, section 4), with padding and without line breaks"
         ],
     );
     refused(
         json!({ "hex": "61ff" }),
-        expect![[r#"$: expected an array of numbers, a text or {"base64": …}, found an object"#]],
+        expect![[r#"$: expected an array of numbers, a string or {"base64": …}, found an object"#]],
     );
     refused(
         json!({ "base64": "Yf8=", "text": "a" }),
-        expect![[r#"$: expected an array of numbers, a text or {"base64": …}, found an object"#]],
+        expect![[r#"$: expected an array of numbers, a string or {"base64": …}, found an object"#]],
     );
     let nested = from_json(
         &json!(["a", { "base64": "Yg==" }, [99]]),
@@ -216,7 +216,7 @@ fn floats_keep_their_digits_and_the_three_without_any() {
     check(
         "f64",
         "\"much\"",
-        expect![[r#"$: expected a number (f64), "nan", "inf" or "-inf", found the text "much""#]],
+        expect![[r#"$: expected a number (f64), "nan", "inf" or "-inf", found the string "much""#]],
     );
 }
 
@@ -227,7 +227,7 @@ fn text() {
     check(
         "char",
         "\"ab\"",
-        expect![[r#"$: expected a text of one character, found the text "ab""#]],
+        expect![[r#"$: expected a one-character string, found the string "ab""#]],
     );
     check(
         "string",
@@ -242,7 +242,7 @@ fn lists_and_tuples() {
     check(
         "(list u8)",
         "[1, 256]",
-        expect!["$[1]: expected a whole number (u8), found the number 256"],
+        expect!["$[1]: expected an integer (u8), found the number 256"],
     );
     check("(list u8 2)", "[1, 2]", expect!["[1, 2]"]);
     check(
@@ -270,7 +270,7 @@ fn maps_are_objects_if_their_keys_are_text() {
     refuse(
         "(map string u8)",
         json!({ "a b": "x" }),
-        expect![[r#"$["a b"]: expected a whole number (u8), found the text "x""#]],
+        expect![[r#"$["a b"]: expected an integer (u8), found the string "x""#]],
     );
     refuse(
         "(map u8 string)",
@@ -308,7 +308,7 @@ fn records_have_the_names_of_their_fields() {
     check(
         "$item",
         r#"{"bookId": "b1"}"#,
-        expect!["$.bookId: there is no such field; there are book-id, quantity, note"],
+        expect!["$.bookId: unknown field; the fields are book-id, quantity, note"],
     );
     check(
         "$item",
@@ -320,7 +320,7 @@ fn records_have_the_names_of_their_fields() {
     check(
         "(list $item)",
         r#"[{"book-id": "b1", "quantity": "two"}]"#,
-        expect![[r#"$[0].quantity: expected a whole number (u8), found the text "two""#]],
+        expect![[r#"$[0].quantity: expected an integer (u8), found the string "two""#]],
     );
 }
 
@@ -398,13 +398,13 @@ fn variants_enums_and_flags_use_names() {
     check(
         "$shape",
         "\"square\"",
-        expect![[r#"$: expected "dot" or "circle" or "maybe", found the text "square""#]],
+        expect![[r#"$: expected "dot" or "circle" or "maybe", found the string "square""#]],
     );
     check("$colour", "\"light-green\"", expect!["light-green"]);
     check(
         "$colour",
         "\"blue\"",
-        expect![[r#"$: expected "red" or "light-green", found the text "blue""#]],
+        expect![[r#"$: expected "red" or "light-green", found the string "blue""#]],
     );
     check(
         "$rights",
@@ -414,6 +414,6 @@ fn variants_enums_and_flags_use_names() {
     check(
         "$rights",
         r#"["fly"]"#,
-        expect![[r#"$[0]: expected "read" or "write" or "run-it", found the text "fly""#]],
+        expect![[r#"$[0]: expected "read" or "write" or "run-it", found the string "fly""#]],
     );
 }

@@ -72,11 +72,11 @@ fn what_a_service_lacks_is_said_for_each_host() {
             part("gamma", json!({ "daemon": daemon })),
         ],
         &[],
-        expect![[r"
-            orders: it keeps 92 % of what limits.storage allows on alpha
-            orders: 3 of its messages were given up since alpha started
-            orders: it does not run on beta: it imports a:b/c
-            orders: it failed on gamma, 7 times so far: no such key"]],
+        expect![[r#"
+            orders: it uses 92 % of limits.storage on alpha
+            orders: 3 of its messages have been abandoned since alpha started
+            orders: it is not running on beta: it imports a:b/c
+            orders: it failed on gamma, 7 times so far: no such key"#]],
     );
 }
 
@@ -93,9 +93,9 @@ fn copies_that_are_missing_or_behind_are_named() {
                 ("gamma", "unreachable", None),
             ],
         )],
-        expect![[r"
-            orders: the copy on beta lacks 20000 changes
-            orders: gamma has no copy yet"]],
+        expect![[r#"
+            orders: the replica on beta is 20000 entries behind
+            orders: gamma has no replica yet"#]],
     );
     let copies = [("alpha", "leader", Some(9)), ("beta", "learner", Some(0))];
     let mut fetching = group(Some("alpha"), &copies);
@@ -110,9 +110,9 @@ fn copies_that_are_missing_or_behind_are_named() {
     check(
         &parts,
         &[fetching, failing],
-        expect![[r"
-            orders: the copy on beta is not whole yet (fetching, 43 %)
-            orders: beta cannot fetch its copy from alpha: the disk is full"]],
+        expect![[r#"
+            orders: the replica on beta is still incomplete (fetching, 43 %)
+            orders: beta cannot fetch the state from alpha: the disk is full"#]],
     );
     let copies = [
         ("alpha", "follower", Some(9)),
@@ -122,7 +122,9 @@ fn copies_that_are_missing_or_behind_are_named() {
     check(
         &parts[..1],
         &[group(None, &copies)],
-        expect!["orders: it has no leader and takes no writes; 1 of its 3 copies answer"],
+        expect![
+            "orders: it has no leader and accepts no writes; 1 of its 3 replicas are reachable"
+        ],
     );
 }
 
@@ -181,7 +183,7 @@ fn one_full_partition_is_reported_and_an_old_loss_is_not() {
     check(
         &[part("alpha", fields)],
         &[],
-        expect!["orders: its fullest partition keeps 97 % of what limits.storage allows on alpha"],
+        expect!["orders: its fullest partition uses 97 % of limits.storage on alpha"],
     );
 }
 
@@ -196,7 +198,7 @@ fn a_new_group_waits_and_is_not_lost() {
     check(
         &[alpha],
         &[group(None, &copies)],
-        expect!["orders: it is new and has not started yet: it waits for gamma"],
+        expect!["orders: it is new and has not started yet: waiting for gamma"],
     );
 }
 

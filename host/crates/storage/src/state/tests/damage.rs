@@ -225,7 +225,7 @@ fn a_file_of_something_else_is_refused() {
     check_refused(
         |bytes| bytes[..4].copy_from_slice(b"junk"),
         expect![
-            "state store alpha/state/state.redb is damaged: it does not begin like a state store; restore it from a peer or a copy"
+            "state store alpha/state/state.redb is damaged: it does not start with a state store header; restore it from a peer or a copy"
         ],
     );
 }
@@ -239,7 +239,7 @@ fn a_newer_format_is_refused() {
             bytes[20..24].copy_from_slice(&checksum.to_le_bytes());
         },
         expect![
-            "state store alpha/state/state.redb has format 2, this program knows up to 1; use the newer program"
+            "state store alpha/state/state.redb has format 2, but this binary supports formats up to 1; use the newer binary"
         ],
     );
 }
@@ -253,7 +253,7 @@ fn a_commit_that_was_acknowledged_and_is_gone_is_missed() {
             bytes[1032..1036].copy_from_slice(&crc32c::crc32c(&count).to_le_bytes());
         },
         expect![
-            "state store alpha/state/state.redb is damaged: it is as of commit 3, but commit 9 was acknowledged; restore it from a peer or a copy"
+            "state store alpha/state/state.redb is damaged: it is at commit 3, but commit 9 was acknowledged; restore it from a peer or a copy"
         ],
     );
 }

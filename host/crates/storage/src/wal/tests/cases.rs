@@ -56,7 +56,7 @@ fn a_new_log_says_that_it_has_no_room() {
     check_damage(
         &world,
         &[],
-        &expect!["no room for the log in data/log: it needs 16384 bytes"],
+        &expect!["no disk space for the log in data/log: it needs 16384 bytes"],
     );
     world.disk.set_capacity(u64::MAX);
     world.open().unwrap();

@@ -135,7 +135,7 @@ fn damage_is_told_with_file_and_place() {
         &world,
         &[(0, 1000), (5, 0)],
         &expect![
-            "the log is damaged: data/log/0000000003.log at byte 2048: the log of group 0 ends at 21, and 1000 was acknowledged"
+            "the log is damaged: data/log/0000000003.log at byte 2048: the log of group 0 ends at 21, but 1000 was acknowledged"
         ],
     );
     world.open().unwrap();
@@ -144,13 +144,13 @@ fn damage_is_told_with_file_and_place() {
         (
             2,
             expect![
-                "the log is damaged: data/log at byte 0: entry 1 of group 0 is missing at the beginning of the log"
+                "the log is damaged: data/log at byte 0: entry 1 of group 0 is missing at the start of the log"
             ],
         ),
         (
             1,
             expect![
-                "the log is damaged: data/log at byte 0: entry 1 of group 0 is missing at the beginning of the log"
+                "the log is damaged: data/log at byte 0: entry 1 of group 0 is missing at the start of the log"
             ],
         ),
     ] {
@@ -181,7 +181,7 @@ fn a_newer_format_is_not_touched() {
         &world,
         &[],
         &expect![
-            "data/log/0000000001.log has log format 2, this program knows up to 1: use a newer one"
+            "data/log/0000000001.log has log format 2, but this binary supports formats up to 1: use a newer binary"
         ],
     );
     let checked = check(&disk, Path::new(FOLDER));

@@ -40,7 +40,7 @@ fn the_limit_is_that_of_a_local_call_to_the_byte() {
         &counted(count + 1, 7),
         BYTES_MAX,
         expect![
-            "argument value, byte 0: the values take more than 1048576 bytes; send less, or raise the limit"
+            "argument value, byte 0: the values exceed 1048576 bytes; send less, or raise the limit"
         ],
     );
     check(
@@ -48,7 +48,7 @@ fn the_limit_is_that_of_a_local_call_to_the_byte() {
         &counted(count + 1, b'a'),
         BYTES_MAX,
         expect![
-            "argument value, byte 0: the values take more than 1048576 bytes; send less, or raise the limit"
+            "argument value, byte 0: the values exceed 1048576 bytes; send less, or raise the limit"
         ],
     );
 }
@@ -60,7 +60,7 @@ fn a_list_that_exceeds_the_limit_is_refused_by_its_count() {
         &counted(126, 1),
         1000,
         expect![
-            "argument value, byte 0: the values take more than 1000 bytes; send less, or raise the limit"
+            "argument value, byte 0: the values exceed 1000 bytes; send less, or raise the limit"
         ],
     );
     let items = list(Shape::Tuple(vec![Shape::Bool, Shape::U32]));
@@ -82,7 +82,7 @@ fn elements_that_take_no_bytes_are_bounded_by_memory() {
         &bytes,
         BYTES_MAX,
         expect![
-            "argument value, byte 5: the values need more than 67108864 bytes of memory; send less at once"
+            "argument value, byte 5: the values need more than 67108864 bytes of memory; send less per call"
         ],
     );
     let fixed = Shape::FixedList(Box::new(nothing()), u32::MAX);
@@ -91,7 +91,7 @@ fn elements_that_take_no_bytes_are_bounded_by_memory() {
         &[],
         BYTES_MAX,
         expect![
-            "argument value, byte 0: the values need more than 67108864 bytes of memory; send less at once"
+            "argument value, byte 0: the values need more than 67108864 bytes of memory; send less per call"
         ],
     );
     let fixed = Shape::FixedList(Box::new(fixed), u32::MAX);
@@ -100,7 +100,7 @@ fn elements_that_take_no_bytes_are_bounded_by_memory() {
         &[],
         BYTES_MAX,
         expect![
-            "argument value, byte 0: the values need more than 67108864 bytes of memory; send less at once"
+            "argument value, byte 0: the values need more than 67108864 bytes of memory; send less per call"
         ],
     );
     let three = unnamed(list(nothing())).decode(&[3], 8).expect("small");
@@ -116,7 +116,7 @@ fn small_values_in_large_numbers_are_bounded_by_memory() {
         &counted(200_000, 0xff),
         BYTES_MAX,
         expect![
-            "argument value, element 131939, byte 131943: the values need more than 67108864 bytes of memory; send less at once"
+            "argument value, element 131939, byte 131943: the values need more than 67108864 bytes of memory; send less per call"
         ],
     );
     let record = Shape::Record(vec![("a-name".repeat(20), Shape::U8)]);
@@ -125,7 +125,7 @@ fn small_values_in_large_numbers_are_bounded_by_memory() {
         &counted(1_000_000, 0),
         BYTES_MAX,
         expect![
-            "argument value, element 141192, byte 141195: the values need more than 67108864 bytes of memory; send less at once"
+            "argument value, element 141192, byte 141195: the values need more than 67108864 bytes of memory; send less per call"
         ],
     );
 }
@@ -146,13 +146,13 @@ fn a_variant_without_cases_has_no_values() {
         Shape::Variant(Vec::new()),
         &[0],
         BYTES_MAX,
-        expect!["argument value, byte 0: case 0 of a type that has 0"],
+        expect!["argument value, byte 0: case index 0 is out of range for 0 cases"],
     );
     check(
         Shape::Enum(Vec::new()),
         &[0],
         BYTES_MAX,
-        expect!["argument value, byte 0: case 0 of a type that has 0"],
+        expect!["argument value, byte 0: case index 0 is out of range for 0 cases"],
     );
 }
 

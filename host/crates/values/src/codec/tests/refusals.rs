@@ -29,17 +29,17 @@ fn a_choice_is_0_or_1() {
     check(
         "bool",
         "02",
-        expect!["argument value, byte 0: bool begins with 0 or 1, not 2"],
+        expect!["argument value, byte 0: bool must start with 0 or 1, not 2"],
     );
     check(
         "(option u8)",
         "0201",
-        expect!["argument value, byte 0: option begins with 0 or 1, not 2"],
+        expect!["argument value, byte 0: option must start with 0 or 1, not 2"],
     );
     check(
         "(result u8)",
         "ff",
-        expect!["argument value, byte 0: result begins with 0 or 1, not 255"],
+        expect!["argument value, byte 0: result must start with 0 or 1, not 255"],
     );
 }
 
@@ -48,42 +48,42 @@ fn a_number_fits_its_width() {
     check(
         "u16",
         "ffff04",
-        expect!["argument value, byte 0: a number that does not fit into 16 bits"],
+        expect!["argument value, byte 0: an integer does not fit in 16 bits"],
     );
     check(
         "u16",
         "80808000",
-        expect!["argument value, byte 0: a number of 16 bits with more than 3 bytes"],
+        expect!["argument value, byte 0: a 16-bit integer is longer than 3 bytes"],
     );
     check(
         "u32",
         "ffffffff1f",
-        expect!["argument value, byte 0: a number that does not fit into 32 bits"],
+        expect!["argument value, byte 0: an integer does not fit in 32 bits"],
     );
     check(
         "u64",
         "80808080808080808002",
-        expect!["argument value, byte 0: a number that does not fit into 64 bits"],
+        expect!["argument value, byte 0: an integer does not fit in 64 bits"],
     );
     check(
         "u64",
         "8080808080808080808000",
-        expect!["argument value, byte 0: a number of 64 bits with more than 10 bytes"],
+        expect!["argument value, byte 0: a 64-bit integer is longer than 10 bytes"],
     );
     check(
         "s16",
         "ffff02",
-        expect!["argument value, byte 0: a number that does not fit into 16 bits"],
+        expect!["argument value, byte 0: an integer does not fit in 16 bits"],
     );
     check(
         "s64",
         "8080808080808080807e",
-        expect!["argument value, byte 0: a number that does not fit into 64 bits"],
+        expect!["argument value, byte 0: an integer does not fit in 64 bits"],
     );
     check(
         "s32",
         "808080808000",
-        expect!["argument value, byte 0: a number of 32 bits with more than 5 bytes"],
+        expect!["argument value, byte 0: a 32-bit integer is longer than 5 bytes"],
     );
 }
 
@@ -92,22 +92,22 @@ fn a_nan_is_the_canonical_one() {
     check(
         "f32",
         "0100c07f",
-        expect!["argument value, byte 0: a NaN other than the canonical one"],
+        expect!["argument value, byte 0: a non-canonical NaN"],
     );
     check(
         "f32",
         "0000c0ff",
-        expect!["argument value, byte 0: a NaN other than the canonical one"],
+        expect!["argument value, byte 0: a non-canonical NaN"],
     );
     check(
         "f64",
         "000000000000f0ff 00",
-        expect!["the message, byte 8: bytes behind the last value: 1"],
+        expect!["the message, byte 8: trailing bytes after the last value: 1"],
     );
     check(
         "f64",
         "010000000000f07f",
-        expect!["argument value, byte 0: a NaN other than the canonical one"],
+        expect!["argument value, byte 0: a non-canonical NaN"],
     );
 }
 
@@ -126,22 +126,22 @@ fn text_is_valid_utf8() {
     check(
         "char",
         "80",
-        expect!["argument value, byte 0: not the UTF-8 of a character"],
+        expect!["argument value, byte 0: not a valid UTF-8 character"],
     );
     check(
         "char",
         "c0 80",
-        expect!["argument value, byte 0: not the UTF-8 of a character"],
+        expect!["argument value, byte 0: not a valid UTF-8 character"],
     );
     check(
         "char",
         "ed a0 80",
-        expect!["argument value, byte 0: not the UTF-8 of a character"],
+        expect!["argument value, byte 0: not a valid UTF-8 character"],
     );
     check(
         "char",
         "f4 90 80 80",
-        expect!["argument value, byte 0: not the UTF-8 of a character"],
+        expect!["argument value, byte 0: not a valid UTF-8 character"],
     );
     check(
         "char",
@@ -155,12 +155,12 @@ fn a_case_is_one_of_the_type() {
     check(
         "$form",
         "03",
-        expect!["argument value, byte 0: case 3 of a type that has 3"],
+        expect!["argument value, byte 0: case index 3 is out of range for 3 cases"],
     );
     check(
         "$colour",
         "ffffffff0f",
-        expect!["argument value, byte 0: case 4294967295 of a type that has 3"],
+        expect!["argument value, byte 0: case index 4294967295 is out of range for 3 cases"],
     );
 }
 
@@ -169,12 +169,12 @@ fn flags_are_those_of_the_type() {
     check(
         "$rights",
         "08",
-        expect!["argument value, byte 0: a bit is set behind the last of 3 flags"],
+        expect!["argument value, byte 0: a bit is set beyond the last of 3 flags"],
     );
     check(
         "$ten",
         "0004",
-        expect!["argument value, byte 1: a bit is set behind the last of 10 flags"],
+        expect!["argument value, byte 1: a bit is set beyond the last of 10 flags"],
     );
     check(
         "$ten",
@@ -193,7 +193,7 @@ fn a_message_ends_with_its_last_value() {
     check(
         "u8",
         "01 02 03",
-        expect!["the message, byte 1: bytes behind the last value: 2"],
+        expect!["the message, byte 1: trailing bytes after the last value: 2"],
     );
     check(
         "u32",
@@ -250,7 +250,9 @@ fn the_place_is_named_to_the_depth_of_the_fault() {
     check(
         "(list $item)",
         "02 00 01 00 00 02 02",
-        expect!["argument value, element 1, field note, byte 6: option begins with 0 or 1, not 2"],
+        expect![
+            "argument value, element 1, field note, byte 6: option must start with 0 or 1, not 2"
+        ],
     );
     check(
         "(list (tuple u8 $form))",
@@ -267,17 +269,17 @@ fn the_place_is_named_to_the_depth_of_the_fault() {
     check(
         "(map string bool)",
         "01 00 02",
-        expect!["argument value, entry 0, value, byte 2: bool begins with 0 or 1, not 2"],
+        expect!["argument value, entry 0, value, byte 2: bool must start with 0 or 1, not 2"],
     );
     check(
         "(map char bool)",
         "01 80 00",
-        expect!["argument value, entry 0, key, byte 1: not the UTF-8 of a character"],
+        expect!["argument value, entry 0, key, byte 1: not a valid UTF-8 character"],
     );
     let function = function("(result (list bool))");
     let results = MessageType::results(&function).expect("plain values");
     let error = results.decode(&[2, 1, 7], BYTES_MAX).expect_err("no bool");
-    expect!["result, element 1, byte 2: bool begins with 0 or 1, not 7"]
+    expect!["result, element 1, byte 2: bool must start with 0 or 1, not 7"]
         .assert_eq(&error.to_string());
 }
 
@@ -291,44 +293,44 @@ fn a_value_of_another_type_is_not_written() {
     check_value(
         "u8",
         text(),
-        expect!["argument value: string where the type has u8"],
+        expect!["argument value: found string, expected u8"],
     );
     check_value(
         "(list u8)",
         Val::List(vec![Val::U8(1), text()]),
-        expect!["argument value, element 1: string where the type has u8"],
+        expect!["argument value, element 1: found string, expected u8"],
     );
     check_value(
         "(list u8 2)",
         Val::FixedLengthList(vec![Val::U8(1)]),
-        expect!["argument value: elements: 1 where the type has 2"],
+        expect!["argument value: found 1 elements, expected 2"],
     );
     check_value(
         "(list u8)",
         Val::FixedLengthList(vec![Val::U8(1)]),
-        expect!["argument value: list of fixed length where the type has list"],
+        expect!["argument value: found list of fixed length, expected list"],
     );
     check_value(
         "(tuple u8 u8)",
         Val::Tuple(vec![Val::U8(1)]),
-        expect!["argument value: elements: 1 where the type has 2"],
+        expect!["argument value: found 1 elements, expected 2"],
     );
     check_value(
         "$item",
         record(&[("book-id", text())]),
-        expect!["argument value: fields: 1 where the type has 3"],
+        expect!["argument value: found 1 fields, expected 3"],
     );
     let wrong = record(&[("book-id", text()), ("count", Val::U8(1)), ("note", text())]);
     check_value(
         "$item",
         wrong,
-        expect!["argument value: a field count where the type has quantity"],
+        expect!["argument value: found field count, expected quantity"],
     );
     let wrong = record(&[("book-id", text()), ("quantity", text()), ("note", text())]);
     check_value(
         "$item",
         wrong,
-        expect!["argument value, field quantity: string where the type has u8"],
+        expect!["argument value, field quantity: found string, expected u8"],
     );
     check_value(
         "$form",
@@ -338,12 +340,12 @@ fn a_value_of_another_type_is_not_written() {
     check_value(
         "$form",
         Val::Variant("circle".into(), None),
-        expect!["argument value, case circle: no payload where the type has u8"],
+        expect!["argument value, case circle: found no payload, expected u8"],
     );
     check_value(
         "$form",
         Val::Variant("dot".into(), Some(Box::new(text()))),
-        expect!["argument value, case dot: a payload (string) where the type has none"],
+        expect!["argument value, case dot: found a payload (string), expected none"],
     );
     check_value(
         "$colour",
@@ -359,17 +361,17 @@ fn a_value_of_another_type_is_not_written() {
     check_value(
         "(result u8 (error u16))",
         err,
-        expect!["argument value, error: string where the type has u16"],
+        expect!["argument value, error: found string, expected u16"],
     );
     check_value(
         "(option u8)",
         Val::Option(Some(Box::new(text()))),
-        expect!["argument value, some: string where the type has u8"],
+        expect!["argument value, some: found string, expected u8"],
     );
     check_value(
         "(map string u8)",
         Val::Map(vec![(text(), text())]),
-        expect!["argument value, entry 0, value: string where the type has u8"],
+        expect!["argument value, entry 0, value: found string, expected u8"],
     );
 }
 
@@ -377,7 +379,7 @@ fn a_value_of_another_type_is_not_written() {
 fn as_many_values_as_the_type_has() {
     let (message, _) = message("u8");
     let error = message.encode(&[]).expect_err("a value is missing");
-    expect!["the message: values: 0 where the type has 1"].assert_eq(&error.to_string());
+    expect!["the message: found 0 values, expected 1"].assert_eq(&error.to_string());
 }
 
 #[test]
@@ -389,28 +391,28 @@ fn what_is_bound_to_an_instance_is_refused_by_name() {
     check(
         r#"(param "f" (own $file))"#,
         expect![
-            "argument f: a resource means nothing outside its instance; only plain values can be sent"
+            "argument f: a resource is only valid inside its instance; only plain values can be sent"
         ],
     );
     check(
         r#"(param "a" u8) (param "f" (list (borrow $file)))"#,
         expect![
-            "argument f, element: a borrowed resource means nothing outside its instance; only plain values can be sent"
+            "argument f, element: a borrowed resource is only valid inside its instance; only plain values can be sent"
         ],
     );
     check(
         r#"(param "s" (option (stream u8)))"#,
         expect![
-            "argument s, some: a stream means nothing outside its instance; only plain values can be sent"
+            "argument s, some: a stream is only valid inside its instance; only plain values can be sent"
         ],
     );
     check(
         "(result (tuple u8 (option (future u8))))",
         expect![
-            "result, element 1, some: a future means nothing outside its instance; only plain values can be sent"
+            "result, element 1, some: a future is only valid inside its instance; only plain values can be sent"
         ],
     );
     let ty = function("(result (list (own $file)))").results().next();
     let error = Shape::of(&ty.expect("a result")).expect_err("not a plain value");
-    expect!["the value, element: a resource means nothing outside its instance; only plain values can be sent"].assert_eq(&error.to_string());
+    expect!["the value, element: a resource is only valid inside its instance; only plain values can be sent"].assert_eq(&error.to_string());
 }
