@@ -77,16 +77,19 @@ async fn who_only_reads_changes_nothing_and_changes_are_written_down() {
     let message = refused["error"]["message"]
         .as_str()
         .expect("error should have a message");
-    assert_parts(message, &["may only read", &file.display().to_string()]);
+    assert_parts(
+        message,
+        &["has read-only access", &file.display().to_string()],
+    );
     assert_eq!(stop(&operating).await.0, 200);
     let lines = host.host.log.lock().last(100, |_| true);
-    let said = lines
+    let logged = lines
         .iter()
         .filter(|line| line.message.contains("neighbour/stop"));
-    let said: Vec<&str> = said.map(|line| line.message.as_str()).collect();
+    let logged: Vec<&str> = logged.map(|line| line.message.as_str()).collect();
     assert_eq!(
-        said,
-        ["somebody with admin-token: POST /v1/services/neighbour/stop"]
+        logged,
+        ["a holder of admin-token: POST /v1/services/neighbour/stop"]
     );
     host.host.stop().await;
 }

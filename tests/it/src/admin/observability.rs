@@ -154,14 +154,14 @@ async fn a_service_that_counts_wrongly_or_too_much_is_told_so_once() {
         flooded.expect("call should not trap");
     }
     let log = host.log("measured").await;
-    for said in [
-        "\"orders per day\" is not recorded",
-        "\"service\" cannot be the name of a label",
-        "it is a counter",
+    for warning in [
+        "\"orders per day\" not recorded",
+        "invalid label name \"service\"",
+        "it is already a counter",
         "further ones are recorded as others",
     ] {
-        let lines = log.iter().filter(|line| line.contains(said));
-        assert_eq!(lines.count(), 1, "{said}: {log:?}");
+        let lines = log.iter().filter(|line| line.contains(warning));
+        assert_eq!(lines.count(), 1, "{warning}: {log:?}");
     }
     let page = page(host.host.admin, "/metrics").await;
     let page = page.expect("host should respond").body;
@@ -324,9 +324,9 @@ async fn logs_of_all_hosts_are_found_by_time_level_text_and_service() {
     let last = lines(&["--lines", "1"]).await;
     assert_eq!(last.len(), 1);
     assert_eq!(lines(&["--since", "2999-01-01"]).await, Vec::<Value>::new());
-    let (code, _, errors) = run(&["logs", "nobody", "--admin", &admin]).await;
+    let (code, _, errors) = run(&["logs", "missing", "--admin", &admin]).await;
     assert!(
-        code == 1 && errors.contains("no service nobody"),
+        code == 1 && errors.contains("no service missing"),
         "{code}: {errors}"
     );
     cluster.terminate().await;

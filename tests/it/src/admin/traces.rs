@@ -138,12 +138,12 @@ async fn no_trace_says_anything_about_customers() {
         format!("/{rejected}"),
         format!("/{rejected}?scope=host"),
     ] {
-        let said = cluster
+        let response = cluster
             .admin("alpha", &format!("/v1/traces{path}"), None)
             .await;
-        let said = said.expect("alpha should respond");
+        let response = response.expect("alpha should respond");
         let mut found = Vec::new();
-        texts(&said, &mut found);
+        texts(&response, &mut found);
         for text in &found {
             let secret = secrets.iter().find(|secret| text.contains(**secret));
             assert_eq!(secret, None, "{path}: {text:?}");
@@ -234,7 +234,7 @@ async fn a_call_that_failed_is_listed_with_its_reason() {
     assert_failure(
         &mistaken.expect_err("trace ID should be invalid"),
         "invalid",
-        &["no identity"],
+        &["invalid ID"],
     );
     host.stop().await;
 }

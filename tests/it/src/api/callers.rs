@@ -54,7 +54,11 @@ async fn the_clusters_own_state_answers_hosts_only() {
         };
         let failure = host.call(&function, arguments).await;
         let failure = failure.expect_err(&function);
-        let parts = ["control", "api may not call it", "answers hosts only"];
+        let parts = [
+            "control",
+            "api may not call it",
+            "accepts calls only from hosts",
+        ];
         assert_failure(&failure, "not-granted", &parts);
     }
     let options = CallOptions::default();
@@ -70,7 +74,7 @@ async fn the_clusters_own_state_answers_hosts_only() {
     let parts = [
         "curious imports bookshop:control/registry@0.1.0 of control",
         "curious may not call it",
-        "answers hosts only",
+        "accepts calls only from hosts",
     ];
     assert_refused(&host, "curious", &parts).await;
     let functions = value(&get(&host, "/functions").await).to_string();

@@ -71,7 +71,12 @@ async fn values_of_other_types_and_garbage_are_refused() {
     // Too short, too long, and a declared length of a gigabyte without the data.
     for garbage in [&[][..], &[3, 7], &[1, 7, 8], &[0xff, 0xff, 0xff, 0xff, 3]] {
         let reply = values(&typed(&hash), garbage).await;
-        assert_error(&reply, 400, "malformed", &["the body is not the values"]);
+        assert_error(
+            &reply,
+            400,
+            "malformed",
+            &["the body does not contain the expected values"],
+        );
     }
     assert_neighbour_serves(&host).await;
     host.stop().await;

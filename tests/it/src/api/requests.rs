@@ -88,7 +88,7 @@ async fn a_wrong_argument_is_refused_with_its_place_and_type() {
     let mut wrong = order();
     wrong["items"][0]["quantity"] = json!("one");
     let wrong = json!([wrong]).to_string();
-    let place = "$.items[0].quantity: expected a whole number (u32), found the text \"one\"";
+    let place = "$.items[0].quantity: expected an integer (u32), found the string \"one\"";
     refused("hostile/echo-order", &wrong, &["argument order of", place]).await;
     refused(
         "hostile/nap",
@@ -159,7 +159,7 @@ async fn what_does_not_exist_is_not_found_with_what_does() {
     let reply = call(&host, "nobody:at/home/ping", "[]").await;
     assert_error(&reply, 404, "not-found", &["no service", "GET /functions"]);
     let reply = call(&host, "fixture:hostile/neighbour/ping", "[1]").await;
-    let which = "say which: neighbour.ping or twin.ping";
+    let which = "specify one: neighbour.ping or twin.ping";
     assert_error(
         &reply,
         400,
@@ -273,7 +273,7 @@ async fn a_timeout_is_honoured_and_bounded_by_the_services_limit() {
     for (timeout, says) in [("50", "within 50 ms"), ("60000", "within 300 ms")] {
         let header = format!("bookshop-timeout-ms: {timeout}\r\n");
         let reply = call_as(&host, "hostile/nap", &header, b"[60000]").await;
-        assert_error(&reply, 504, "deadline-exceeded", &["did not answer", says]);
+        assert_error(&reply, 504, "deadline-exceeded", &["did not respond", says]);
         assert_eq!(value(&reply)["error"]["service"], "hostile");
     }
     let header = "bookshop-timeout-ms: soon\r\n";
@@ -288,7 +288,7 @@ async fn arguments_that_never_come_end_with_the_deadline() {
     let host = hostile(r#"limits = { time = "200ms" }"#).await;
     let head = "POST /call/hostile/nap HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: 3\r\n\r\n[";
     let reply = send(&host, head.as_bytes()).await;
-    let says = ["the arguments did not arrive in time", "not begun"];
+    let says = ["the arguments did not arrive in time", "not started"];
     assert_error(&reply, 504, "deadline-exceeded", &says);
     assert_neighbour_serves(&host).await;
     host.stop().await;

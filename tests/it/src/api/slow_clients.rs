@@ -26,7 +26,7 @@ async fn hundreds_that_say_nothing_or_half_of_it_are_in_nobodys_way() {
     let nonsense = noise(1 << 12);
     let crowd = async {
         let mut crowd = Vec::new();
-        for said in [
+        for prefix in [
             b"",
             &HEAD.as_bytes()[..30],
             half_a_body.as_bytes(),
@@ -36,7 +36,7 @@ async fn hundreds_that_say_nothing_or_half_of_it_are_in_nobodys_way() {
         ] {
             for _ in 0..50 {
                 let mut stream = connect(&host).await;
-                throw(&mut stream, said).await;
+                throw(&mut stream, prefix).await;
                 crowd.push(stream);
             }
         }

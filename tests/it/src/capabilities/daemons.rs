@@ -81,7 +81,7 @@ async fn control(host: &TestHost, verb: &str) {
 }
 
 /// Returns whether a line of the daemon's log contains `text`.
-async fn has_said(host: &TestHost, text: &str) -> bool {
+async fn has_logged(host: &TestHost, text: &str) -> bool {
     host.log("daemon")
         .await
         .iter()
@@ -89,7 +89,7 @@ async fn has_said(host: &TestHost, text: &str) -> bool {
 }
 
 /// Counts the log lines that contain `text`. Works after the host has stopped.
-fn said(log: &Log, text: &str) -> usize {
+fn count_lines(log: &Log, text: &str) -> usize {
     log.lock()
         .last(usize::MAX, |line| line.message.contains(text))
         .len()
@@ -121,7 +121,7 @@ async fn a_daemon_runs_beside_its_service_until_the_host_stops() {
         took < DRAIN_TIMEOUT,
         "daemon should finish before the drain timeout, but took {took:?}"
     );
-    assert_eq!(said(&log, "has finished, as it was told to"), 1);
+    assert_eq!(count_lines(&log, "the daemon stopped as requested"), 1);
 }
 
 #[tokio::test]
@@ -177,7 +177,7 @@ async fn a_daemon_that_fails_runs_again_after_ever_longer_pauses() {
         assert!(took > Duration::from_millis(500), "{took:?}");
         assert!(beats(&host, "round").await >= 4);
         for pause in [100, 200, 400] {
-            assert!(has_said(&host, &format!("failed and runs again in {pause} ms: ")).await);
+            assert!(has_logged(&host, &format!("failed and restarts in {pause} ms: ")).await);
         }
         let (_, took) = timed(control(&host, "stop")).await;
         assert!(
@@ -200,7 +200,7 @@ async fn a_daemon_that_returns_is_finished_until_its_service_is_started_again() 
         );
         assert_eq!(beats(&host, "round").await, 1);
         assert_eq!(host.service("daemon").await["state"], "running");
-        assert!(has_said(&host, "the daemon has finished").await);
+        assert!(has_logged(&host, "the daemon has finished").await);
         // Start the service while it is running, then again after a stop.
         control(&host, "start").await;
         until_beats(&host, 2).await;
@@ -273,7 +273,7 @@ async fn a_daemon_that_does_not_listen_is_ended_after_the_drain_timeout() {
             took >= DRAIN_TIMEOUT && took < AT_ONCE + DRAIN_TIMEOUT,
             "{took:?}"
         );
-        assert!(has_said(&host, "did not finish within cluster.drain-timeout, 2 s").await);
+        assert!(has_logged(&host, "did not stop within cluster.drain-timeout (2 s)").await);
         let rounds = beats(&host, "round").await;
         control(&host, "start").await;
         until_beats(&host, rounds + 1).await;
@@ -284,7 +284,7 @@ async fn a_daemon_that_does_not_listen_is_ended_after_the_drain_timeout() {
             took >= DRAIN_TIMEOUT && took < AT_ONCE + DRAIN_TIMEOUT,
             "{took:?}"
         );
-        assert_eq!(said(&log, "and was ended"), 2);
+        assert_eq!(count_lines(&log, "and was terminated"), 2);
     }
 }
 
@@ -331,10 +331,7 @@ async fn a_daemon_has_no_state_of_its_own() {
     let error = daemon["last_error"]
         .as_str()
         .expect("status should include the last error");
-    assert!(
-        error.contains("a daemon has no storage of its own"),
-        "{error}"
-    );
+    assert!(error.contains("a daemon has no storage"), "{error}");
     host.stop().await;
     let replicated = "replicated = { replicas = 1 }\nconfig = { mode = \"beat\" }\n";
     let sections = service("daemon", &guest("fixture-daemon"), replicated) + &shelf();

@@ -14,13 +14,13 @@ use std::time::Duration;
 /// `until_said`, and returns the host and the log.
 async fn lines(keys: &str, until_said: &str) -> (TestHost, Vec<String>) {
     let host = TestHost::start(&service("program", &guest("fixture-program"), keys)).await;
-    let said = until(until_said, async || {
+    let logged = until(until_said, async || {
         let log = host.log("program").await;
         let is_said = log.iter().any(|line| line.contains(until_said));
         is_said.then_some(log)
     })
     .await;
-    (host, said)
+    (host, logged)
 }
 
 /// Creates an empty directory for one test.
@@ -67,8 +67,8 @@ async fn a_program_gets_arguments_and_standard_input() {
 
     let input = written("input", b"first\nsecond\n");
     let keys = format!("args = [\"shout\"]\nstdin = \"{}\"", input.display());
-    let (host, said) = lines(&keys, "SECOND").await;
-    assert!(said.iter().any(|line| line == "FIRST"), "{said:?}");
+    let (host, logged) = lines(&keys, "SECOND").await;
+    assert!(logged.iter().any(|line| line == "FIRST"), "{logged:?}");
     host.stop().await;
 }
 
@@ -121,8 +121,8 @@ async fn a_service_reads_the_files_of_its_folder_and_changes_none() {
     host.stop().await;
 
     let keys = format!("{files}\nargs = [\"list\", \"/\"]");
-    let (host, said) = lines(&keys, "/index.html 3").await;
-    assert!(said.iter().any(|line| line == "/css 0"), "{said:?}");
+    let (host, logged) = lines(&keys, "/index.html 3").await;
+    assert!(logged.iter().any(|line| line == "/css 0"), "{logged:?}");
     host.stop().await;
     let keys = format!("{files}\nargs = [\"write\", \"/index.html\"]");
     let (host, _) = lines(&keys, "Read-only file system").await;
@@ -143,7 +143,12 @@ async fn a_folder_that_leads_elsewhere_or_is_too_large_keeps_the_service_from_lo
     host.stop().await;
     symlink("/etc/passwd", site.join("users")).expect("linked");
     let host = hostile(&files).await;
-    assert_refused(&host, "hostile", &["users leads out of the folder"]).await;
+    assert_refused(
+        &host,
+        "hostile",
+        &["users points outside the service's directory"],
+    )
+    .await;
     host.stop().await;
 }
 

@@ -123,16 +123,16 @@ async fn increments_of_calls_at_once_are_all_counted_and_those_of_a_trap_are_not
         );
         let max = u64::MAX;
         let sum = answer(host, "increment", json!(["n", "k", max])).await;
-        let said = sum["err"].as_str().expect("increment should overflow");
-        assert!(said.starts_with("other: 100 and "), "{said}");
+        let reason = sum["err"].as_str().expect("increment should overflow");
+        assert!(reason.starts_with("other: the sum of 100 and "), "{reason}");
         answer(host, "set", json!(["n", "text", "ten"])).await;
         let sum = answer(host, "increment", json!(["n", "text", 1])).await;
-        let said = sum["err"]
+        let reason = sum["err"]
             .as_str()
             .expect("a non-numeric value should be an error");
         assert!(
-            said.starts_with("other: ") && said.contains("decimal"),
-            "{said}"
+            reason.starts_with("other: ") && reason.contains("decimal"),
+            "{reason}"
         );
     })
     .await;
@@ -216,8 +216,8 @@ async fn a_query_that_writes_is_denied_and_a_value_that_fits_into_no_entry_is_re
     );
     let long = "k".repeat(5_000);
     let set = answer(&host, "set", json!(["a", long, "1"])).await;
-    let said = set["err"].as_str().expect("key should be too long");
-    assert!(said.starts_with("other: the key has 50"), "{said}");
+    let reason = set["err"].as_str().expect("key should be too long");
+    assert!(reason.starts_with("other: the key has 50"), "{reason}");
     host.stop().await;
 }
 

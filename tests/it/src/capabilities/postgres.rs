@@ -50,16 +50,16 @@ async fn query(host: &TestHost, statement: &str, parameters: &str) -> String {
 
 /// Runs a statement that returns a single value, and returns that value.
 async fn value(host: &TestHost, statement: &str) -> String {
-    let said = query(host, statement, "[]").await;
-    let (_, rest) = said.split_once("rows: [[").expect(&said);
-    let (value, _) = rest.split_once("]]").expect(&said);
+    let reply = query(host, statement, "[]").await;
+    let (_, rest) = reply.split_once("rows: [[").expect(&reply);
+    let (value, _) = rest.split_once("]]").expect(&reply);
     value.to_owned()
 }
 
 #[track_caller]
-fn assert_says(said: &str, parts: &[&str]) {
+fn assert_says(reply: &str, parts: &[&str]) {
     for part in parts {
-        assert!(said.contains(part), "{part:?} is missing in {said}");
+        assert!(reply.contains(part), "{part:?} is missing in {reply}");
     }
 }
 
@@ -93,14 +93,14 @@ async fn values_of_every_type_go_there_and_come_back() {
             ("bytes([0, 255])", "bytea", "bytes([0, 255])"),
             ("null", "text", "null"),
         ] {
-            let said = query(
+            let reply = query(
                 &host,
                 &format!("SELECT $1::{ty} AS a"),
                 &format!("[{parameter}]"),
             )
             .await;
             let expected = format!("ok({{columns: [\"a\"], rows: [[{back}]], affected: 1}})");
-            assert_eq!(said, expected, "{ty}");
+            assert_eq!(reply, expected, "{ty}");
         }
         server
             .psql("CREATE EXTENSION citext; CREATE TYPE pair AS (a int, b text)")
@@ -164,11 +164,7 @@ async fn what_is_wrong_is_said_and_what_to_do() {
             ),
             ("SELEC 1", "[]", &["refused", "42601"]),
             ("SELECT 1; DROP TABLE books", "[]", &["refused", "42601"]),
-            (
-                "BEGIN",
-                "[]",
-                &["invalid", "use the functions of a transaction"],
-            ),
+            ("BEGIN", "[]", &["invalid", "use the transaction functions"]),
             (
                 "SELECT repeat('a', 1000000) FROM generate_series(1, 20)",
                 "[]",
@@ -267,8 +263,8 @@ async fn calls_share_a_few_connections_and_wait_for_one() {
         let more = uses(server, route, &name) + "limits = { postgres-connections = 3 }\n";
         let host = TestHost::start(&service("sql", &guest("fixture-postgres"), &more)).await;
         let naps = (0..30).map(|_| query(&host, "SELECT 1 FROM pg_sleep(0.02)", "[]"));
-        for said in join_all(naps).await {
-            assert_says(&said, &["affected: 1"]);
+        for reply in join_all(naps).await {
+            assert_says(&reply, &["affected: 1"]);
         }
         let sessions =
             format!("SELECT count(*) FROM pg_stat_activity WHERE application_name = '{route:?}'");
@@ -328,15 +324,15 @@ async fn a_server_that_went_away_is_missed_until_it_is_back() {
         assert_eq!(value(&host, "SELECT 1").await, "integer(1)");
         server.stop().await;
         until("the outage is detected", async || {
-            let said = query(&host, "SELECT 1", "[]").await;
-            (said.contains("maybe-executed: false") && said.contains("cannot be reached"))
+            let reply = query(&host, "SELECT 1", "[]").await;
+            (reply.contains("maybe-executed: false") && reply.contains("cannot be reached"))
                 .then_some(())
         })
         .await;
         server.start_again().await;
         until("queries succeed again", async || {
-            let said = query(&host, "SELECT 1", "[]").await;
-            said.starts_with("ok").then_some(())
+            let reply = query(&host, "SELECT 1", "[]").await;
+            reply.starts_with("ok").then_some(())
         })
         .await;
     })

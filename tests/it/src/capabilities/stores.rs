@@ -328,12 +328,12 @@ async fn operators_look_at_keys_and_change_them() {
     operate(&hosts, "alpha", &["store", "load", "counts", &preset]).await;
     let (_, again, _) = plain(&["list", "counts", "--values", "--json"]).await;
     assert_eq!(again, listed);
-    let (code, _, said) = plain(&["get", "counts", "nothing"]).await;
-    assert!(code == 1 && said.contains("no value"), "{said}");
-    let (code, _, said) = plain(&["list", "count"]).await;
+    let (code, _, output) = plain(&["get", "counts", "nothing"]).await;
+    assert!(code == 1 && output.contains("no value"), "{output}");
+    let (code, _, output) = plain(&["list", "count"]).await;
     assert!(
-        code == 1 && said.contains("stores of this cluster: counts"),
-        "{said}"
+        code == 1 && output.contains("stores of this cluster: counts"),
+        "{output}"
     );
     hosts.stop("alpha").await;
     hosts.stop_all().await;

@@ -15,7 +15,7 @@ struct Advice {
     /// file and BACKUP for a backup. `start` starts the host.
     tried: &'static str,
     /// The expected advice.
-    says: &'static str,
+    hint: &'static str,
     /// Follows the advice and does nothing else.
     done: fn(&mut Scene),
 }
@@ -24,7 +24,7 @@ const ADVICE: &[Advice] = &[
     Advice {
         mistake: |_| {},
         tried: "restore BACKUP FILE",
-        says: "move away what host alpha keeps there first (`log` and `state`)",
+        hint: "first move the data of host alpha (`log` and `state`) elsewhere",
         done: |scene| {
             for kept in ["log", "state"] {
                 let kept = scene.hosts.folder("alpha").join(kept);
@@ -35,7 +35,7 @@ const ADVICE: &[Advice] = &[
     Advice {
         mistake: |scene| scene.edit("replicated = ", "# replicated = "),
         tried: "check FILE",
-        says: "replicated = { replicas = 1 }",
+        hint: "replicated = { replicas = 1 }",
         done: |scene| scene.edit("# replicated = ", "replicated = { replicas = 1 } # "),
     },
     Advice {
@@ -45,13 +45,13 @@ const ADVICE: &[Advice] = &[
             scene.edit("data = \"", "data = \"plain/data\" # ");
         },
         tried: "check FILE",
-        says: "choose another folder: data below [cluster]",
+        hint: "choose another directory with data under [cluster]",
         done: |scene| scene.edit("data = \"plain/data\" # ", "data = \""),
     },
     Advice {
         mistake: |scene| scene.edit("\"alpha\"", "\"omega\""),
         tried: "start",
-        says: "write name = \"alpha\"",
+        hint: "write name = \"alpha\"",
         done: |scene| scene.edit("\"omega\"", "\"alpha\""),
     },
     Advice {
@@ -60,7 +60,7 @@ const ADVICE: &[Advice] = &[
             scene.taken = Some(taken.expect("port should be free"));
         },
         tried: "start",
-        says: "change http in the configuration",
+        hint: "change http in the configuration",
         done: |scene| {
             let before = format!("http = \"{}\"", scene.hosts.address("alpha").http);
             let after = format!("http = \"127.0.0.1:{}\"", free_ports(1)[0]);
@@ -115,8 +115,8 @@ impl Scene {
         self.hosts.launch(name);
         let serves = until("the host serves or exits", async || {
             let log = self.hosts.log(name);
-            let said = &log[before..];
-            match (said.contains(" serves http"), said.contains("error: ")) {
+            let output = &log[before..];
+            match (output.contains(" serves http"), output.contains("error: ")) {
                 (true, _) => Some(true),
                 (false, true) => Some(false),
                 (false, false) => None,
@@ -148,15 +148,15 @@ async fn whoever_does_what_a_message_says_gets_further() {
         taken: None,
     };
     for advice in ADVICE {
-        let Advice { tried, says, .. } = advice;
+        let Advice { tried, hint, .. } = advice;
         (advice.mistake)(&mut scene);
-        let (works, said) = scene.try_it(tried).await;
-        assert!(!works && said.contains(says), "{tried}: {says}: {said}");
+        let (works, output) = scene.try_it(tried).await;
+        assert!(!works && output.contains(hint), "{tried}: {hint}: {output}");
         (advice.done)(&mut scene);
-        let (works, said) = scene.try_it(tried).await;
+        let (works, output) = scene.try_it(tried).await;
         assert!(
             works,
-            "{tried}, after following the advice ({says}): {said}"
+            "{tried}, after following the advice ({hint}): {output}"
         );
     }
     scene.hosts.stop_all().await;

@@ -26,11 +26,11 @@ fn stdout(output: &Output) -> String {
 
 #[track_caller]
 fn assert_fails(output: &Output, code: i32, parts: &[&str]) {
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert_eq!(output.status.code(), Some(code), "{said}");
-    assert!(said.starts_with("error: "), "{said}");
+    let printed = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(code), "{printed}");
+    assert!(printed.starts_with("error: "), "{printed}");
     for part in parts {
-        assert!(said.contains(part), "{part:?} is not in {said}");
+        assert!(printed.contains(part), "{part:?} is not in {printed}");
     }
 }
 
@@ -156,7 +156,11 @@ async fn a_function_is_called_by_interface_or_service_and_answers_as_text_or_jso
     let no_dot = run(&["call", "suggestions", "--api", &api]).await;
     assert!(!no_dot.status.success());
     let nobody = run(&["call", "suggestions.recommend", "--api", "127.0.0.1:1"]).await;
-    assert_fails(&nobody, 3, &["no host answers at 127.0.0.1:1", "`api`"]);
+    assert_fails(
+        &nobody,
+        3,
+        &["cannot connect to a host at 127.0.0.1:1", "`api`"],
+    );
     cluster.terminate().await;
 }
 
@@ -196,8 +200,8 @@ async fn a_service_is_stopped_and_started_on_every_host() {
             .expect("host should respond");
         assert_eq!(status, 200);
     }
-    let unknown = run(&["stop", "nobody", "--admin", &admin]).await;
-    assert_fails(&unknown, 1, &["no service nobody in the configuration"]);
+    let unknown = run(&["stop", "missing", "--admin", &admin]).await;
+    assert_fails(&unknown, 1, &["no service missing in the configuration"]);
     cluster.terminate().await;
 }
 
@@ -207,7 +211,10 @@ async fn a_host_that_does_not_answer_is_exit_code_three() {
     assert_fails(
         &output,
         3,
-        &["no host answers at 127.0.0.1:1", "bookshop-host run"],
+        &[
+            "cannot connect to a host at 127.0.0.1:1",
+            "bookshop-host run",
+        ],
     );
 }
 
@@ -227,14 +234,14 @@ async fn inspect_says_what_a_component_is_and_what_a_file_is_not() {
         &paths::guest("fixture-ungranted").display().to_string(),
     ])
     .await;
-    let said = stdout(&output);
+    let printed = stdout(&output);
     for part in [
         "sha256",
         "fixture:hostile/fetcher",
         "wasi:http/outgoing-handler",
         "grants = [\"http:HOST:PORT\"]",
     ] {
-        assert!(said.contains(part), "{part:?} is not in {said}");
+        assert!(printed.contains(part), "{part:?} is not in {printed}");
     }
     let module = written("module.wasm", &wat::parse_str("(module)").expect("valid"));
     let output = run(&["inspect", &module.display().to_string()]).await;

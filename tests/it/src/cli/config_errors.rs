@@ -53,12 +53,12 @@ async fn a_data_folder_in_use_is_named_and_free_again_after_its_host_stopped() {
 
 #[test]
 fn an_unknown_key_is_located_with_the_one_that_was_meant() {
-    let said = refused(
+    let printed = refused(
         "unknown-key",
         "[service.shop]\nwasm = \"shop.wasm\"\nlimts = {}\n",
     );
     assert_parts(
-        &said,
+        &printed,
         &[
             "service.shop.limts",
             "unknown key",
@@ -72,7 +72,7 @@ fn an_unknown_key_is_located_with_the_one_that_was_meant() {
 fn a_wrong_unit_is_located_with_the_right_ones() {
     let section =
         "[service.shop]\nwasm = \"shop.wasm\"\nlimits = { memory = \"32MB\", time = \"250\" }\n";
-    let said = refused("wrong-unit", section);
+    let printed = refused("wrong-unit", section);
     let parts = [
         "service.shop.limits.memory",
         "\"32MB\" is not a size",
@@ -81,7 +81,7 @@ fn a_wrong_unit_is_located_with_the_right_ones() {
         "\"250\" is not a duration",
         ":16:",
     ];
-    assert_parts(&said, &parts);
+    assert_parts(&printed, &parts);
 }
 
 #[test]
@@ -111,9 +111,9 @@ fn refused(name: &str, sections: &str) -> String {
     std::fs::write(&file, text).expect("failed to write the cluster file");
     let output = run(&file);
     assert_eq!(output.status.code(), Some(2), "{output:?}");
-    let said = String::from_utf8(output.stderr).expect("stderr should be UTF-8");
-    assert_parts(&said, &[&file.display().to_string()]);
-    said
+    let printed = String::from_utf8(output.stderr).expect("stderr should be UTF-8");
+    assert_parts(&printed, &[&file.display().to_string()]);
+    printed
 }
 
 fn run(file: &Path) -> Output {

@@ -24,11 +24,11 @@ const FAULTS: [(&str, &str); 3] = [
 /// Sends the test vectors of all types to a service through one host.
 async fn assert_returns_values(cluster: &Cluster, through: &str, service: &str) {
     let api = cluster.host(through).api.to_string();
-    let said = command(&["vectors", service, "--check", "--api", &api]).await;
+    let output = command(&["vectors", service, "--check", "--api", &api]).await;
     for function in ECHOES {
         let name = format!("{service}.{function}: ");
-        let line = said.lines().find_map(|line| line.strip_prefix(&name));
-        let line = line.unwrap_or_else(|| panic!("{name} is missing: {said}"));
+        let line = output.lines().find_map(|line| line.strip_prefix(&name));
+        let line = line.unwrap_or_else(|| panic!("{name} is missing: {output}"));
         let numbers: Vec<u32> = line
             .split(' ')
             .filter_map(|word| word.parse().ok())
@@ -44,7 +44,7 @@ async fn assert_returns_values(cluster: &Cluster, through: &str, service: &str) 
 /// must succeed.
 async fn assert_fails_alike(cluster: &Cluster, through: &str, service: &str) {
     let options = CallOptions::default();
-    for (fault, said) in FAULTS {
+    for (fault, expected) in FAULTS {
         let function = format!("{service}.{fault}");
         let failed = call_with(cluster, through, &function, &json!([]), &options).await;
         let Err(CallError::Trapped {
@@ -55,7 +55,7 @@ async fn assert_fails_alike(cluster: &Cluster, through: &str, service: &str) {
             panic!("{function}: {failed:?}");
         };
         assert_eq!(named, service);
-        assert!(message.contains(said), "{function}: {message}");
+        assert!(message.contains(expected), "{function}: {message}");
         let (text, function) = (json!(["Ann"]), format!("{service}.text"));
         let next = call_with(cluster, through, &function, &text, &options).await;
         assert_eq!(next, Ok(json!("Ann")), "after {fault}");

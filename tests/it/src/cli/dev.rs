@@ -115,7 +115,7 @@ async fn what_is_saved_takes_its_place_and_what_does_not_build_changes_nothing()
 
     edit(&source, "row: 1", "row: 5");
     until_row(&cluster, 5).await;
-    cluster.until_said("all hosts run what was edited").await;
+    cluster.until_said("all hosts run the change").await;
 
     edit(&source, "row: 5", "row: five");
     cluster.until_said("shelf cannot be built").await;

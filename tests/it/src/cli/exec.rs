@@ -45,8 +45,8 @@ async fn a_program_has_the_streams_and_the_exit_code_of_the_command() {
     assert_eq!(output.stdout, b"TWO\nLINES");
     assert_eq!(output.stderr, b"");
     // WASI 0.2 only reports success or failure.
-    for (said, code) in [("0", 0), ("1", 1), ("7", 1)] {
-        let ended = program(&[], &["exit", said]).await;
+    for (argument, code) in [("0", 0), ("1", 1), ("7", 1)] {
+        let ended = program(&[], &["exit", argument]).await;
         assert_eq!(
             ended,
             (Some(code), String::new(), "about to exit\n".to_owned())
@@ -54,9 +54,9 @@ async fn a_program_has_the_streams_and_the_exit_code_of_the_command() {
     }
     let output = exec(&[], "fixture-program-next", &["fail"], "").await;
     assert_eq!(output.status.code(), Some(1), "{output:?}");
-    let (code, _, said) = program(&[], &["panic"]).await;
+    let (code, _, printed) = program(&[], &["panic"]).await;
     assert_eq!(code, Some(1));
-    assert_parts(&said, &["as it was told to", "error: "]);
+    assert_parts(&printed, &["as it was told to", "error: "]);
 }
 
 #[tokio::test]
@@ -65,9 +65,9 @@ async fn programs_of_both_generations_get_their_arguments() {
         let arguments = ["arguments", "--since", "2026-01-01", "-x"];
         let output = exec(&[], guest, &arguments, "").await;
         assert_eq!(output.status.code(), Some(0), "{output:?}");
-        let said = String::from_utf8(output.stdout).expect("text");
+        let printed = String::from_utf8(output.stdout).expect("text");
         assert_parts(
-            &said,
+            &printed,
             &["wasm\", \"arguments\", \"--since\", \"2026-01-01\", \"-x\""],
         );
     }
@@ -81,8 +81,8 @@ async fn a_program_has_what_is_named_and_no_more() {
         program(&options, &["environment"]).await.1,
         "[(\"MODE\", \"fast=er\"), (\"REGION\", \"north\")]\n"
     );
-    let (code, _, said) = program(&[], &["read", "/etc/passwd"]).await;
-    assert_eq!(code, Some(1), "{said}");
+    let (code, _, printed) = program(&[], &["read", "/etc/passwd"]).await;
+    assert_eq!(code, Some(1), "{printed}");
 
     let files = paths::repository().join("tests/fixtures/program");
     let options = ["--files", files.to_str().expect("text")];
@@ -99,17 +99,17 @@ async fn a_program_has_what_is_named_and_no_more() {
 
 #[tokio::test]
 async fn a_program_that_takes_too_much_is_ended_with_the_option_to_raise() {
-    let (code, _, said) = program(&["--cpu", "50ms"], &["spin"]).await;
+    let (code, _, printed) = program(&["--cpu", "50ms"], &["spin"]).await;
     assert_eq!(code, Some(1));
-    assert_parts(&said, &["its limit is 50 ms", "raise --cpu"]);
-    let (code, _, said) = program(&["--time", "100ms"], &["spin"]).await;
+    assert_parts(&printed, &["its limit is 50 ms", "raise --cpu"]);
+    let (code, _, printed) = program(&["--time", "100ms"], &["spin"]).await;
     assert_eq!(code, Some(1));
-    assert_parts(&said, &["--time"]);
-    let (code, _, said) = program(&[], &["allocate", "100"]).await;
+    assert_parts(&printed, &["--time"]);
+    let (code, _, printed) = program(&[], &["allocate", "100"]).await;
     assert_eq!(code, Some(1));
-    assert_parts(&said, &["raise --memory"]);
-    let (code, said, _) = program(&["--memory", "128MiB"], &["allocate", "100"]).await;
-    assert_eq!((code, said.as_str()), (Some(0), "104857600\n"));
+    assert_parts(&printed, &["raise --memory"]);
+    let (code, printed, _) = program(&["--memory", "128MiB"], &["allocate", "100"]).await;
+    assert_eq!((code, printed.as_str()), (Some(0), "104857600\n"));
 }
 
 /// The refusal names the grant to add, and adding it fixes the problem.
@@ -120,12 +120,12 @@ async fn a_program_uses_udp_where_it_is_granted() {
         .local_addr()
         .expect("socket should be bound")
         .to_string();
-    let (code, _, said) = program(&[], &["ask", &address]).await;
+    let (code, _, printed) = program(&[], &["ask", &address]).await;
     assert_eq!(code, Some(1));
-    assert_parts(&said, &["refused a UDP socket", "--grant udp:HOST:PORT"]);
-    let (_, _, said) = program(&["--grant", "udp:127.0.0.1:9"], &["ask", &address]).await;
+    assert_parts(&printed, &["refused a UDP socket", "--grant udp:HOST:PORT"]);
+    let (_, _, printed) = program(&["--grant", "udp:127.0.0.1:9"], &["ask", &address]).await;
     let grant = format!("udp:{address}");
-    assert_parts(&said, &["refused UDP to", &format!("--grant {grant}")]);
+    assert_parts(&printed, &["refused UDP to", &format!("--grant {grant}")]);
 
     let answers = std::thread::spawn(move || {
         let mut bytes = [0; 16];
@@ -134,8 +134,8 @@ async fn a_program_uses_udp_where_it_is_granted() {
             .send_to(&bytes[..length], from)
             .expect("failed to send");
     });
-    let (code, said, errors) = program(&["--grant", &grant], &["ask", &address]).await;
-    assert_eq!((code, said.as_str()), (Some(0), "ping\n"), "{errors}");
+    let (code, printed, errors) = program(&["--grant", &grant], &["ask", &address]).await;
+    assert_eq!((code, printed.as_str()), (Some(0), "ping\n"), "{errors}");
     answers.join().expect("server thread panicked");
 }
 
@@ -143,13 +143,13 @@ async fn a_program_uses_udp_where_it_is_granted() {
 async fn a_program_of_the_newest_generation_has_sockets_only_if_it_may_use_them() {
     let output = exec(&[], "fixture-program-next", &["sockets"], "").await;
     assert_eq!(output.status.code(), Some(1), "{output:?}");
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
+    let printed = String::from_utf8_lossy(&output.stderr).into_owned();
     let parts = [
         "refused a TCP socket",
         "--grant tcp:HOST:PORT",
         "refused a UDP socket",
     ];
-    assert_parts(&said, &parts);
+    assert_parts(&printed, &parts);
     let grants = ["--grant", "tcp:127.0.0.1:9", "--grant", "udp:127.0.0.1:9"];
     let output = exec(&grants, "fixture-program-next", &["sockets"], "").await;
     assert_eq!(output.status.code(), Some(0), "{output:?}");
@@ -159,8 +159,11 @@ async fn a_program_of_the_newest_generation_has_sockets_only_if_it_may_use_them(
 async fn what_is_no_program_is_refused_with_what_it_is() {
     let output = exec(&[], "fixture-http-hello", &[], "").await;
     assert_eq!(output.status.code(), Some(1));
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert_parts(&said, &["exports no wasi:cli/run", "bookshop-host inspect"]);
+    let printed = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert_parts(
+        &printed,
+        &["does not export wasi:cli/run", "bookshop-host inspect"],
+    );
 }
 
 #[tokio::test]
@@ -178,15 +181,15 @@ async fn the_folder_answers_as_a_read_only_file_system_does_and_has_a_limit() {
         (["write", "missing/new"], "NotFound"),
         (["write", "there"], "IsADirectory"),
     ] {
-        let (code, _, said) = program(&["--files", &folder], &arguments).await;
+        let (code, _, printed) = program(&["--files", &folder], &arguments).await;
         assert_eq!(
             code == Some(0),
             expected.is_empty(),
-            "{arguments:?}: {said}"
+            "{arguments:?}: {printed}"
         );
-        assert_parts(&said, &[expected]);
+        assert_parts(&printed, &[expected]);
     }
     let limited = ["--files", &folder, "--files-limit", "8KiB"];
-    let (_, _, said) = program(&limited, &["list", "/"]).await;
-    assert_parts(&said, &["8KiB", "raise --files-limit"]);
+    let (_, _, printed) = program(&limited, &["list", "/"]).await;
+    assert_parts(&printed, &["8KiB", "raise --files-limit"]);
 }

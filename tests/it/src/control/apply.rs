@@ -128,9 +128,9 @@ async fn files_are_applied_through_any_host_and_outlive_all_of_them() {
 
     // An apply based on the first revision is now stale.
     let late = edited(&trio, "storage = \"512MiB\"", "storage = \"128MiB\"");
-    let (status, said) = post(&trio, "gamma", &application(&trio, 1, &late)).await;
+    let (status, output) = post(&trio, "gamma", &application(&trio, 1, &late)).await;
     assert_eq!(status, 409);
-    assert!(said.contains("revision 2 was applied first"), "{said}");
+    assert!(output.contains("revision 2 was applied first"), "{output}");
 
     // Kill the leader. The other hosts continue.
     let killed = leader(&trio, &HOSTS).await;
@@ -139,10 +139,11 @@ async fn files_are_applied_through_any_host_and_outlive_all_of_them() {
     leader(&trio, &others).await;
     let admin = trio.address(others[0]).admin.to_string();
     let path = late.display().to_string();
-    let (code, _, said) = run(&["apply", &path, "--yes", "--wait", "15s", "--admin", &admin]).await;
-    assert_eq!(code, 1, "{said}");
+    let (code, _, output) =
+        run(&["apply", &path, "--yes", "--wait", "15s", "--admin", &admin]).await;
+    assert_eq!(code, 1, "{output}");
     let expected = format!("revision 3 is active, but {killed} did not switch to it");
-    assert!(said.contains(&expected), "{said}");
+    assert!(output.contains(&expected), "{output}");
     // After a restart, the host catches up.
     trio.launch(killed);
     until_all_run(&trio, 3).await;
@@ -177,8 +178,8 @@ async fn the_same_file_applied_by_many_at_once_is_one_revision_and_no_error() {
             run(&["apply", &path, "--yes", "--no-wait", "--admin", &admin]).await
         });
     }
-    for (code, _, said) in commands.join_all().await {
-        assert_eq!(code, 0, "{said}");
+    for (code, _, output) in commands.join_all().await {
+        assert_eq!(code, 0, "{output}");
     }
     until_all_run(&trio, 2).await;
     assert_eq!(revisions(&shown(&trio, "alpha").await), [2, 1]);
@@ -193,33 +194,36 @@ async fn what_cannot_be_applied_is_refused_with_what_to_do() {
     let renamed = edited(&trio, "name = \"test\"", "name = \"other\"");
     let admin = trio.address("beta").admin.to_string();
     let path = renamed.display().to_string();
-    let (code, _, said) = run(&["apply", &path, "--yes", "--admin", &admin]).await;
-    assert_eq!(code, 2, "{said}");
-    assert!(said.contains("edited.toml:2:1: cluster.name: "), "{said}");
+    let (code, _, output) = run(&["apply", &path, "--yes", "--admin", &admin]).await;
+    assert_eq!(code, 2, "{output}");
+    assert!(
+        output.contains("edited.toml:2:1: cluster.name: "),
+        "{output}"
+    );
     // The host also rejects it, for any client.
-    let (status, said) = post(&trio, "beta", &application(&trio, 1, &renamed)).await;
+    let (status, output) = post(&trio, "beta", &application(&trio, 1, &renamed)).await;
     assert_eq!(status, 409);
-    assert!(said.contains("keeps its name"), "{said}");
+    assert!(output.contains("cannot be renamed"), "{output}");
 
     // There is no terminal to confirm on.
     let changed = edited(&trio, "storage = \"512MiB\"", "storage = \"256MiB\"");
     let path = changed.display().to_string();
-    let (code, _, said) = run(&["apply", &path, "--admin", &admin]).await;
-    assert_eq!(code, 2, "{said}");
-    assert!(said.contains("--yes"), "{said}");
+    let (code, _, output) = run(&["apply", &path, "--admin", &admin]).await;
+    assert_eq!(code, 2, "{output}");
+    assert!(output.contains("--yes"), "{output}");
 
     // A component that no host has is rejected, because its only copy could be lost.
     let mut unknown = application(&trio, 1, &changed);
     let bytes = b"\0asm of another component";
     let digest = component::digest(bytes);
     unknown["components"][0]["digest"] = json!(digest);
-    let (status, said) = post(&trio, "beta", &unknown).await;
+    let (status, output) = post(&trio, "beta", &unknown).await;
     assert_eq!(status, 409);
     let expected = format!(
-        "component {} of database: its bytes are not on this host; apply the file with `bookshop-host apply`, which sends them",
+        "component {} of database: its bytes are not on this host; apply the file with `bookshop-host apply`, which uploads them",
         &digest[..12]
     );
-    assert_eq!(said, expected);
+    assert_eq!(output, expected);
 
     // External clients can neither change nor read the state, whichever host is the leader.
     for (function, arguments) in [

@@ -25,8 +25,8 @@ async fn a_store_that_is_removed_added_elsewhere_and_grown_has_one_leader_and_on
     let first = operator.foundings("alpha").await.remove("carts");
     operator.apply(&Layout::new(), LOSE).await;
     assert!(!operator.foundings("alpha").await.contains_key("carts"));
-    let said = operator.apply(&carts(&["beta"]), &[]).await;
-    assert!(said.contains("it begins empty"), "{said}");
+    let output = operator.apply(&carts(&["beta"]), &[]).await;
+    assert!(output.contains("it begins empty"), "{output}");
     operator.write("alpha", "carts", "new").await;
     operator.apply(&carts(&HOSTS), &[]).await;
     operator.expect_keys("carts", &["new"]).await;
@@ -61,7 +61,7 @@ async fn a_host_that_was_down_deletes_what_was_removed_meanwhile() {
     }
     operator.hosts.stop("gamma").await;
     let file = operator.file(&after, "");
-    let (code, kept, said) = run(&[
+    let (code, kept, output) = run(&[
         "storage",
         "check",
         file.to_str().expect("text"),
@@ -69,7 +69,7 @@ async fn a_host_that_was_down_deletes_what_was_removed_meanwhile() {
         "gamma",
     ])
     .await;
-    assert_eq!(code, 0, "{said}");
+    assert_eq!(code, 0, "{output}");
     let is_listed = |group: &str| kept.contains(group);
     assert!(
         is_listed("ledger:1") && !["carts", "gone", "ledger:3"].into_iter().any(is_listed),
@@ -90,14 +90,14 @@ async fn a_revision_that_no_host_can_run_deletes_nothing() {
     );
     let file = operator.file(&Layout::from([("never", on(&HOSTS))]), &broken);
     let words = ["apply", file.to_str().expect("text"), "--yes", LOSE[0]];
-    let (code, said) = operator.command(&words).await;
+    let (code, output) = operator.command(&words).await;
     assert!(
-        code == 1 && said.contains("cannot run revision 2"),
-        "{said}"
+        code == 1 && output.contains("cannot run revision 2"),
+        "{output}"
     );
     // The hosts' actual state counts, not the active file: `never` has no data to lose.
-    let said = operator.apply(&layout, &[]).await;
-    assert!(said.contains("continues with the data"), "{said}");
+    let output = operator.apply(&layout, &[]).await;
+    assert!(output.contains("continues with the data"), "{output}");
     operator.expect_keys("carts", &["kept"]).await;
     operator.hosts.stop_all().await;
 }
@@ -116,30 +116,30 @@ async fn groups_that_cannot_be_founded_stop_neither_a_backup_nor_the_way_back() 
     ]);
     operator.apply(&grown, &[]).await;
     operator
-        .until_problem("alpha", "no answer from gamma")
+        .until_problem("alpha", "no response from gamma")
         .await;
     let backup = operator.path("backup");
     let backup = backup.to_str().expect("text");
-    let (code, said) = operator
+    let (code, output) = operator
         .command(&["backup", backup, LEDGER, "unused"])
         .await;
     assert!(
-        code == 0 && said.contains("unused is left out") && said.contains("has ledger:1 in"),
-        "{said}"
+        code == 0 && output.contains("skipping unused") && output.contains("contains ledger:1 ("),
+        "{output}"
     );
     // Two of the three hosts of `carts` have no replica, but the third has its data.
-    let (code, said) = operator
+    let (code, output) = operator
         .try_apply(&Layout::from([(LEDGER, ledger(1))]), &[])
         .await;
     assert!(
-        code == 2 && said.contains("store.carts") && !said.contains("unused"),
-        "{said}"
+        code == 2 && output.contains("store.carts") && !output.contains("unused"),
+        "{output}"
     );
     let stranded = Layout::from([("carts", on(&["alpha"])), (LEDGER, ledger(1))]);
-    let (code, said) = operator.try_apply(&stranded, &[]).await;
+    let (code, output) = operator.try_apply(&stranded, &[]).await;
     assert!(
-        code == 2 && said.contains("that have its state (gamma)"),
-        "{said}"
+        code == 2 && output.contains("that have its state (gamma)"),
+        "{output}"
     );
     let back = Layout::from([("carts", on(&HOSTS)), (LEDGER, ledger(1))]);
     operator.apply(&back, &[]).await;

@@ -13,17 +13,17 @@ async fn no_checkout_fails_while_a_service_moves() {
     let cluster = start("300ms").await;
     let customers = Customers::come(&cluster, &HOSTS);
     for to in ["alpha", "beta,gamma"] {
-        let (code, said) =
+        let (code, output) =
             command(&cluster, "beta", &["move", "fraud-detection", "--to", to]).await;
-        assert_eq!(code, 0, "{said}");
+        assert_eq!(code, 0, "{output}");
         let is_there = format!("fraud-detection is on {}", to.replace(',', ", "));
-        assert!(said.contains(&is_there), "{said}");
+        assert!(output.contains(&is_there), "{output}");
     }
     let (approved, failed) = customers.end().await;
     assert_eq!(failed, 0, "{approved} were approved");
     let elsewhere = ["move", "fraud-detection", "--to", "delta"];
-    let (code, said) = command(&cluster, "beta", &elsewhere).await;
-    assert!(code != 0 && said.contains("delta"), "{said}");
+    let (code, output) = command(&cluster, "beta", &elsewhere).await;
+    assert!(code != 0 && output.contains("delta"), "{output}");
     cluster.terminate().await;
 }
 
@@ -32,8 +32,8 @@ async fn calls_wait_for_a_host_that_restarts_in_place() {
     let cluster = between_cluster::start(&["alpha", "beta"], &hostile_on(&["beta"])).await;
     let is_back = Cell::new(false);
     let restart = async {
-        let (code, said) = command(&cluster, "alpha", &["restart-host", "beta"]).await;
-        assert_eq!(code, 0, "{said}");
+        let (code, output) = command(&cluster, "alpha", &["restart-host", "beta"]).await;
+        assert_eq!(code, 0, "{output}");
         cluster.until_said("host stopped").await;
         between_cluster::until_link(&cluster, "alpha", "beta", "up").await;
         is_back.set(true);

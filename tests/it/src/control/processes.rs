@@ -126,7 +126,7 @@ async fn a_host_is_stopped_and_started_again_through_any_other() {
     let unknown = post("/v1/hosts/omega/stop").await;
     assert_eq!(
         unknown["error"]["message"],
-        "no host omega; there are alpha, beta"
+        "unknown host omega; hosts of this cluster: alpha, beta"
     );
     cluster.terminate().await;
 }
@@ -161,7 +161,7 @@ async fn a_drain_lets_calls_under_way_finish() {
     let ended = cluster.terminate().await;
     assert!(ended.status.success(), "{}", ended.lines.join("\n"));
     assert!(
-        !ended.lines.iter().any(|line| line.contains("cut off")),
+        !ended.lines.iter().any(|line| line.contains("were aborted")),
         "{}",
         ended.lines.join("\n")
     );
@@ -179,10 +179,10 @@ async fn a_second_run_of_the_same_file_says_what_is_in_use_and_harms_nobody() {
     let second = Cluster::spawn(&file, addresses, &["--host", "alpha"]);
     let ended = second.ended().await;
     assert!(!ended.status.success());
-    let said = ended.lines.join("\n");
+    let output = ended.lines.join("\n");
     assert!(
-        said.contains("is in use by another process") && said.contains("--data"),
-        "{said}"
+        output.contains("is in use by another process") && output.contains("--data"),
+        "{output}"
     );
     assert!(first.checkout("alpha", &good_order()).await.is_some());
     first.terminate().await;
@@ -204,6 +204,6 @@ async fn a_second_start_compiles_nothing() {
     .await;
     let took = started.elapsed();
     println!("second start to first checkout: {} ms", took.as_millis());
-    let said = second.terminate().await.lines.join("\n");
-    assert!(!said.contains("compiled "), "{said}");
+    let output = second.terminate().await.lines.join("\n");
+    assert!(!output.contains("compiled "), "{output}");
 }

@@ -39,12 +39,13 @@ impl Visitors {
                 while !is_enough.load(Ordering::SeqCst) {
                     // Half of the clients check out, which writes persistent state. The others only
                     // read.
-                    let said = match number % 2 {
+                    let output = match number % 2 {
                         0 => visit(address, "GET", "").await,
                         _ => visit(address, "POST", &good_order().to_string()).await,
                     };
-                    let said = said.unwrap_or_else(|error| panic!("a request was lost: {error}"));
-                    assert!(said.starts_with("HTTP/1.1 200 "), "{said:?}");
+                    let output =
+                        output.unwrap_or_else(|error| panic!("a request was lost: {error}"));
+                    assert!(output.starts_with("HTTP/1.1 200 "), "{output:?}");
                     answers.fetch_add(1, Ordering::SeqCst);
                 }
             });
@@ -106,9 +107,9 @@ async fn restart(cluster: &Cluster, host: &str, asked: &str) {
     })
     .await;
     let admin = cluster.host(asked).admin.to_string();
-    let said = command(&["restart-host", host, "--admin", &admin]).await;
+    let output = command(&["restart-host", host, "--admin", &admin]).await;
     let expected = format!("host {host} is draining and will restart in place\n");
-    assert_eq!(said, expected);
+    assert_eq!(output, expected);
     let after = until("the host has restarted", async || {
         let status = cluster.status_of(host).await?;
         let is_new = status["state"] == "running" && uptime(&status)? < uptime(&before)?;
@@ -132,12 +133,12 @@ async fn a_restart_in_place_refuses_no_connection() {
         "three restarts in place: {answers} requests, all successful"
     ));
     let ended = cluster.terminate().await;
-    let said = ended.lines.join("\n");
-    assert!(ended.status.success(), "{said}");
-    assert!(!said.contains("ended by itself"), "{said}");
+    let output = ended.lines.join("\n");
+    assert!(ended.status.success(), "{output}");
+    assert!(!output.contains("exited unexpectedly"), "{output}");
     assert!(
-        !said.contains("cut off") && !said.contains("killed"),
-        "{said}"
+        !output.contains("were aborted") && !output.contains("killed"),
+        "{output}"
     );
 }
 
@@ -157,7 +158,7 @@ async fn a_host_that_restarted_in_place_still_ends_with_its_parent() {
         .expect("alpha should respond");
     assert_eq!(
         unknown["error"]["message"],
-        "no host omega; there are alpha, beta"
+        "unknown host omega; hosts of this cluster: alpha, beta"
     );
     cluster
         .process
@@ -196,9 +197,9 @@ async fn three_hosts_restart_in_place_one_after_another_under_writes() {
     load.until_answers(50).await;
     let failures = load.failures();
     let slowest = load.slowest();
-    let said = load.compare(&trio).await;
+    let summary = load.compare(&trio).await;
     report(&format!(
-        "rolling restart in place: {said}; slowest write {} ms; {failures:?}",
+        "rolling restart in place: {summary}; slowest write {} ms; {failures:?}",
         slowest.as_millis()
     ));
     // Open connections are asked to close, so a call made at that moment may be lost. No call may
@@ -224,7 +225,7 @@ async fn a_host_inside_another_program_refuses_to_restart_in_place() {
         .expect_err("restart should be refused");
     assert_eq!(failure.code, "refused");
     assert!(
-        failure.message.contains("inside another program"),
+        failure.message.contains("embedded in another program"),
         "{}",
         failure.message
     );

@@ -50,9 +50,9 @@ async fn refused(trio: &Trio, at: &str, file: &Path) -> String {
         trio.address(at).admin.to_string(),
         file.display().to_string(),
     );
-    let (code, _, said) = run(&["apply", &file, "--yes", "--admin", &admin]).await;
-    assert_eq!(code, 1, "{said}");
-    said
+    let (code, _, output) = run(&["apply", &file, "--yes", "--admin", &admin]).await;
+    assert_eq!(code, 1, "{output}");
+    output
 }
 
 #[tokio::test]
@@ -81,9 +81,9 @@ async fn all_hosts_take_up_new_code_under_writes_and_keep_it() {
     assert_eq!(HOSTS.map(|host| trio.pid(host)), pids);
     load.until_answers(50).await;
     let (failures, slowest) = (load.failures(), load.slowest());
-    let said = load.compare(&trio).await;
+    let summary = load.compare(&trio).await;
     report(&format!(
-        "three hosts switched to a new database: {said}; slowest write {} ms",
+        "three hosts switched to a new database: {summary}; slowest write {} ms",
         slowest.as_millis()
     ));
     // Open connections are asked to close, so a call made at that moment may be lost. No call may
@@ -155,20 +155,20 @@ async fn what_cannot_be_run_stops_nobody() {
     let garbage = folder.join("garbage.wasm");
     std::fs::write(&garbage, b"\0asm\x0d\0\x01\0and something else")
         .expect("failed to write the component");
-    let said = refused(&trio, "alpha", &with_database(&trio, &garbage)).await;
+    let output = refused(&trio, "alpha", &with_database(&trio, &garbage)).await;
     assert!(
-        said.contains("cannot run revision 2") && said.contains("service database"),
-        "{said}"
+        output.contains("cannot run revision 2") && output.contains("service database"),
+        "{output}"
     );
     goes_on(&mut load).await;
 
     // A valid component with an import that no service provides. This is only detected when a host
     // loads it.
     let stranger = paths::guest("orchestrator");
-    let said = refused(&trio, "beta", &with_database(&trio, &stranger)).await;
+    let output = refused(&trio, "beta", &with_database(&trio, &stranger)).await;
     assert!(
-        said.contains("cannot run revision 3") && said.contains("service database"),
-        "{said}"
+        output.contains("cannot run revision 3") && output.contains("service database"),
+        "{output}"
     );
     goes_on(&mut load).await;
 
@@ -181,10 +181,10 @@ async fn what_cannot_be_run_stops_nobody() {
             .to_string(),
         trio.address("gamma").http.to_string(),
     );
-    let said = refused(&trio, "gamma", &edited(&trio, &old, &port)).await;
+    let output = refused(&trio, "gamma", &edited(&trio, &old, &port)).await;
     assert!(
-        said.contains("gamma cannot run revision 4") && said.contains("the port is in use"),
-        "{said}"
+        output.contains("gamma cannot run revision 4") && output.contains("the port is in use"),
+        "{output}"
     );
     goes_on(&mut load).await;
     // Another host, which can run the revision, may have started switching before gamma failed.
@@ -227,13 +227,16 @@ async fn a_host_that_does_not_start_with_it_goes_back() {
         "name = \"test\"",
         "name = \"test\"\ncertificates = \"nowhere\"",
     );
-    let said = refused(&trio, "beta", &file).await;
-    assert!(said.contains("cannot run revision 2"), "{said}");
-    assert!(said.contains("the others stay as they are"), "{said}");
+    let output = refused(&trio, "beta", &file).await;
+    assert!(output.contains("cannot run revision 2"), "{output}");
+    assert!(output.contains("the other hosts are unchanged"), "{output}");
     trio.until_settled().await;
     let tried: Vec<&str> = HOSTS
         .into_iter()
-        .filter(|host| trio.log(host).contains("goes back to what it ran before"))
+        .filter(|host| {
+            trio.log(host)
+                .contains("is rolling back to the previous one")
+        })
         .collect();
     assert_eq!(tried.len(), 1, "{tried:?}");
     until_all_run_except(&trio, tried[0]).await;
@@ -266,8 +269,8 @@ async fn a_host_that_is_killed_while_it_takes_something_up_ends_with_it() {
     let (component, digest) = another_database(&folder);
     let file = with_database(&trio, &component).display().to_string();
     let admin = trio.address("alpha").admin.to_string();
-    let (code, _, said) = run(&["apply", &file, "--yes", "--no-wait", "--admin", &admin]).await;
-    assert_eq!(code, 0, "{said}");
+    let (code, _, output) = run(&["apply", &file, "--yes", "--no-wait", "--admin", &admin]).await;
+    assert_eq!(code, 0, "{output}");
     // Kill each host as soon as it has recorded that it is trying the new revision.
     for _ in HOSTS {
         let trying = until("a host is trying the revision", async || {
@@ -318,9 +321,9 @@ async fn run_puts_a_file_that_was_edited_in_force() {
         let pid = cluster.process.id().expect("it runs");
         crate::support::cluster::kill(pid, "TERM").await;
         let ended = cluster.ended().await;
-        let said = ended.lines.join("\n");
-        assert!(ended.status.success(), "{said}");
-        said
+        let output = ended.lines.join("\n");
+        assert!(ended.status.success(), "{output}");
+        output
     };
     let cluster = spawn();
     revision(&cluster, 1).await;
@@ -333,11 +336,11 @@ async fn run_puts_a_file_that_was_edited_in_force() {
     let cluster = spawn();
     cluster.until_said("revision 2 is active").await;
     revision(&cluster, 2).await;
-    let said = end(cluster).await;
-    let expected = "is not the active file (revision 1):";
+    let output = end(cluster).await;
+    let expected = "differs from the active file (revision 1):";
     assert!(
-        said.contains(expected) && said.contains("session-age"),
-        "{said}"
+        output.contains(expected) && output.contains("session-age"),
+        "{output}"
     );
 
     // Starting the hosts with an old file does not make it active again.
@@ -354,8 +357,8 @@ async fn run_puts_a_file_that_was_edited_in_force() {
     let cluster = spawn();
     cluster.until_said("was not applied").await;
     revision(&cluster, 2).await;
-    let said = end(cluster).await;
-    assert!(said.contains("is not in the file any more"), "{said}");
+    let output = end(cluster).await;
+    assert!(output.contains("is no longer in the file"), "{output}");
     for host in HOSTS {
         paths::remove_kept(&file.with_file_name("data").join(host));
     }
@@ -435,9 +438,12 @@ async fn a_file_with_more_replicas_is_applied_once_all_of_them_have_the_state() 
         .expect("failed to write the cluster file");
     let admin = trio.address("beta").admin.to_string();
     let file = file.display().to_string();
-    let (code, _, said) = run(&["apply", &file, "--yes", "--admin", &admin]).await;
-    assert_eq!(code, 0, "{said}");
-    assert!(said.contains("order-queue has its 3 copies"), "{said}");
+    let (code, _, output) = run(&["apply", &file, "--yes", "--admin", &admin]).await;
+    assert_eq!(code, 0, "{output}");
+    assert!(
+        output.contains("order-queue has all 3 replicas"),
+        "{output}"
+    );
     // No polling: the copies must exist by the time the command exits.
     let group = members(&trio, "alpha").await.expect("host should respond");
     assert_eq!(group["copies"], 3, "{group}");

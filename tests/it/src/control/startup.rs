@@ -57,8 +57,8 @@ async fn a_host_with_another_name_does_not_begin_beside_what_it_kept() {
     let renamed = text.replace("\"alpha\"", "\"beta\"");
     std::fs::write(&hosts.file, renamed).expect("failed to write the cluster file");
     hosts.launch("beta");
-    let said = hosts.ended("beta").await;
-    assert!(said.contains("write name = \"alpha\""), "{said}");
+    let output = hosts.ended("beta").await;
+    assert!(output.contains("write name = \"alpha\""), "{output}");
     std::fs::write(&hosts.file, text).expect("failed to write the cluster file");
     hosts.launch("alpha");
     hosts.serves("alpha").await;
@@ -74,10 +74,14 @@ async fn a_cluster_of_which_no_host_can_start_ends_and_says_why() {
         first.until_state(host, "running").await;
     }
     let second = Cluster::spawn(&file, addresses, &[]).ended().await;
-    let said = second.lines.join("\n");
-    assert_eq!(second.status.code(), Some(1), "{said}");
-    for part in ["error: no host starts", "alpha: the data folder", "beta: "] {
-        assert!(said.contains(part), "{part:?} is not in {said}");
+    let output = second.lines.join("\n");
+    assert_eq!(second.status.code(), Some(1), "{output}");
+    for part in [
+        "error: no host could start",
+        "alpha: the data directory",
+        "beta: ",
+    ] {
+        assert!(output.contains(part), "{part:?} is not in {output}");
     }
     assert!(first.status_of("alpha").await.is_some());
     first.terminate().await;
@@ -161,8 +165,8 @@ async fn compiled_code_that_was_damaged_is_made_again() {
     hosts.serves("alpha").await;
     enqueue(&hosts, "alpha", "one").await;
     let log = hosts.log("alpha");
-    let said = log.matches("is damaged, and is made again").count();
-    assert_eq!(said, files.len(), "{log}");
+    let count = log.matches("is corrupt; recompiling").count();
+    assert_eq!(count, files.len(), "{log}");
     let status: Option<Value> = hosts.status("alpha").await;
     assert!(status.is_some_and(|it| it["groups"][0]["service"] == QUEUE));
     hosts.stop_all().await;

@@ -40,14 +40,14 @@ async fn assert_answers(
             &json!(statement).to_string(),
             "[]",
         ];
-        let said = host
+        let reply = host
             .call("sql.query", &arguments)
             .await
             .expect("call should succeed")
             .remove(0);
         assert!(
-            said.contains(part),
-            "{address}: {part:?} is missing in {said}"
+            reply.contains(part),
+            "{address}: {part:?} is missing in {reply}"
         );
     }
     host.log("sql").await.join("\n")
@@ -147,7 +147,7 @@ async fn every_login_method_works_and_no_password_is_shown() {
             format!("postgres://scram:secondhalf@{at}"),
             "authentication failed",
         ),
-        (format!("postgres://scram@{at}"), "asks for a password"),
+        (format!("postgres://scram@{at}"), "requires a password"),
     ];
     let log = assert_answers(
         &server,
@@ -175,12 +175,12 @@ async fn every_login_method_works_and_no_password_is_shown() {
             .arg(config)
             .output();
         let output = output.await.expect("failed to run the binary");
-        let said = String::from_utf8_lossy(&output.stdout);
-        assert_eq!(output.status.success(), problem.is_none(), "{said}");
-        assert_says(&said, problem.as_slice());
+        let reply = String::from_utf8_lossy(&output.stdout);
+        assert_eq!(output.status.success(), problem.is_none(), "{reply}");
+        assert_says(&reply, problem.as_slice());
         assert!(
-            !said.contains("second") && !said.contains(PASSWORD),
-            "{said}"
+            !reply.contains("second") && !reply.contains(PASSWORD),
+            "{reply}"
         );
     }
 }
@@ -316,9 +316,9 @@ async fn assert_trusted_by_environment(server: &Postgres, root: &Path) {
     cluster.until_state("alpha", "running").await;
     let client = cluster.client("alpha").await;
     let (arguments, options) = (json!(["shop", "SELECT 1", []]), Default::default());
-    let said = client.call_json("sql", "query", &arguments, &options).await;
+    let reply = client.call_json("sql", "query", &arguments, &options).await;
     assert_says(
-        &said.expect("call should succeed").to_string(),
+        &reply.expect("call should succeed").to_string(),
         &["\"affected\":1"],
     );
     cluster.terminate().await;

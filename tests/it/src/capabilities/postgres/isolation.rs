@@ -28,8 +28,8 @@ async fn a_statement_is_never_taken_for_another_or_for_its_earlier_self() {
         let numbers = (0..40_usize).map(|number| {
             let (host, number) = (&hosts[number % 2], number % 7);
             async move {
-                let said = value(host, &format!("SELECT {number} FROM pg_sleep(0.005)")).await;
-                assert_eq!(said, format!("integer({number})"));
+                let reply = value(host, &format!("SELECT {number} FROM pg_sleep(0.005)")).await;
+                assert_eq!(reply, format!("integer({number})"));
             }
         });
         join_all(numbers).await;

@@ -147,8 +147,8 @@ async fn status_group_backup_and_restore_take_a_store() {
     operate(&hosts, "alpha", &["backup", &backup, "counts"]).await;
     hosts.stop("alpha").await;
     std::fs::remove_dir_all(hosts.folder("alpha")).expect("failed to remove the data directory");
-    let (code, _, said) = run(&["restore", &backup, &hosts.file.display().to_string()]).await;
-    assert_eq!(code, 0, "{said}");
+    let (code, _, output) = run(&["restore", &backup, &hosts.file.display().to_string()]).await;
+    assert_eq!(code, 0, "{output}");
     hosts.launch("alpha");
     hosts.serves("alpha").await;
     assert_eq!(done(http, "get", "kept", b"").await.len(), 5_000);

@@ -53,8 +53,8 @@ async fn apply(hosts: &Hosts, flags: &[&str]) -> (i32, String) {
 /// Waits until `status` lists a problem of this kind that contains `text`.
 async fn until_problem(hosts: &Hosts, kind: &str, text: &str) -> Vec<Value> {
     until(&format!("status reports {kind}: {text}"), async || {
-        let (_, said) = command(hosts, &["status", "--json"]).await;
-        let status: Value = serde_json::from_str(&said).ok()?;
+        let (_, output) = command(hosts, &["status", "--json"]).await;
+        let status: Value = serde_json::from_str(&output).ok()?;
         let problems = status["problems"].as_array()?;
         let fits = |it: &Value| it["kind"] == kind && it["message"].to_string().contains(text);
         problems.iter().any(fits).then(|| problems.clone())
@@ -67,17 +67,17 @@ async fn a_running_cluster_gets_its_first_store_and_reports_a_file_that_nobody_r
     let alpha = &HOSTS[..1];
     let hosts = start(alpha, &queue(alpha)).await;
     edit(&hosts, |text| text + &store("carts", alpha));
-    let (code, said) = apply(&hosts, &[]).await;
-    assert_eq!(code, 0, "{said}");
-    let (code, said) = command(&hosts, &["store", "set", "carts", "a", "1"]).await;
-    assert_eq!(code, 0, "{said}");
+    let (code, output) = apply(&hosts, &[]).await;
+    assert_eq!(code, 0, "{output}");
+    let (code, output) = command(&hosts, &["store", "set", "carts", "a", "1"]).await;
+    assert_eq!(code, 0, "{output}");
 
     // This component imports a service that is not in the file.
     edit(&hosts, |text| {
         text + &placed("caller", "fixture-caller", alpha, "")
     });
-    let (code, said) = apply(&hosts, &[]).await;
-    assert_eq!(code, 1, "{said}");
+    let (code, output) = apply(&hosts, &[]).await;
+    assert_eq!(code, 1, "{output}");
     let expected = "revision 3 was applied, but no host runs it";
     until_problem(&hosts, "revision-not-running", expected).await;
     until_ready(&hosts, "alpha").await;
@@ -95,8 +95,11 @@ async fn without_a_revision_nothing_removes_a_store_unless_the_loss_is_accepted(
     until_problem(&hosts, "revision-not-running", "missing.wasm").await;
     let original = std::fs::read_to_string(&hosts.file).expect("failed to read the cluster file");
     edit(&hosts, |text| text.replace(&carts, "").replace(gone, ""));
-    let (code, said) = apply(&hosts, &[]).await;
-    assert!(code == 2 && said.contains("--accept-data-loss"), "{said}");
+    let (code, output) = apply(&hosts, &[]).await;
+    assert!(
+        code == 2 && output.contains("--accept-data-loss"),
+        "{output}"
+    );
 
     // The component arrives while the file on disk lacks the store.
     let component = hosts.file.with_file_name("missing.wasm");
@@ -125,8 +128,8 @@ async fn apply_delivers_a_component_that_was_missing_at_the_start() {
     .expect("failed to copy the component");
     let file = folder.join("cluster.toml");
     std::fs::copy(&hosts.file, &file).expect("failed to copy the cluster file");
-    let (code, said) = command(&hosts, &["apply", &file.display().to_string(), "--yes"]).await;
-    assert_eq!(code, 0, "{said}");
+    let (code, output) = command(&hosts, &["apply", &file.display().to_string(), "--yes"]).await;
+    assert_eq!(code, 0, "{output}");
     hosts.serves("alpha").await;
     hosts.stop_all().await;
 }
@@ -157,9 +160,9 @@ async fn a_store_that_waits_for_a_host_leaves_the_others_ready() {
     .await;
     hosts.kill("gamma").await;
     edit(&hosts, |text| text + &store("carts", &HOSTS));
-    let (code, said) = apply(&hosts, &["--no-wait"]).await;
-    assert_eq!(code, 0, "{said}");
-    let problems = until_problem(&hosts, "group-waiting", "it waits for gamma").await;
+    let (code, output) = apply(&hosts, &["--no-wait"]).await;
+    assert_eq!(code, 0, "{output}");
+    let problems = until_problem(&hosts, "group-waiting", "waiting for gamma").await;
     let is_lost = |it: &Value| it["about"] == "carts" && it["kind"] == "no-leader";
     assert!(!problems.iter().any(is_lost), "{problems:?}");
     until_ready(&hosts, "alpha").await;

@@ -37,7 +37,7 @@ async fn an_empty_disk_with_a_stale_file_does_not_found_a_second_group() {
         .await;
     operator.hosts.kill("gamma").await;
     operator
-        .until_problem("alpha", "no answer from beta, gamma")
+        .until_problem("alpha", "no response from beta, gamma")
         .await;
     operator.launch("beta", &carts(&["beta"]));
     operator
@@ -71,8 +71,8 @@ async fn a_disk_of_another_founding_is_reported_and_never_mixed_in() {
     let file = operator.hosts.file.to_str().expect("text").to_owned();
     let discard = ["group", "discard", "carts", &file, "--host", "gamma"];
     assert_eq!(run(&discard).await.0, 2);
-    let (code, _, said) = run(&[&discard[..], &["--accept-data-loss"]].concat()).await;
-    assert_eq!(code, 0, "{said}");
+    let (code, _, output) = run(&[&discard[..], &["--accept-data-loss"]].concat()).await;
+    assert_eq!(code, 0, "{output}");
     operator.launch("gamma", &layout);
     until("gamma joins, and the conflict ends", async || {
         let status = operator.admin("alpha", "/v1/status", None).await?;

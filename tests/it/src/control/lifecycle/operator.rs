@@ -148,11 +148,11 @@ impl Operator {
         } else {
             "--no-wait"
         };
-        let (code, said) = self.command(&[words, &[waiting]].concat()).await;
+        let (code, output) = self.command(&[words, &[waiting]].concat()).await;
         if code == 0 {
             self.until_current().await;
         }
-        (code, said)
+        (code, output)
     }
 
     pub async fn try_apply(&self, layout: &Layout, flags: &[&str]) -> (i32, String) {
@@ -163,9 +163,9 @@ impl Operator {
 
     /// Applies a file that must be accepted. Returns the output.
     pub async fn apply(&self, layout: &Layout, flags: &[&str]) -> String {
-        let (code, said) = self.try_apply(layout, flags).await;
-        assert_eq!(code, 0, "{said}");
-        said
+        let (code, output) = self.try_apply(layout, flags).await;
+        assert_eq!(code, 0, "{output}");
+        output
     }
 
     /// Sends a request to a host's admin interface. Returns `None` unless it succeeds.

@@ -63,7 +63,7 @@ impl Sequence {
             }
             writes
         };
-        let ((code, said), writes) = tokio::join!(command, client);
+        let ((code, output), writes) = tokio::join!(command, client);
         for (name, is_acknowledged, key) in writes {
             let contents = self
                 .contents
@@ -75,7 +75,7 @@ impl Sequence {
             };
         }
         if code != 0 {
-            return Err(said);
+            return Err(output);
         }
         self.history.push(layout.clone());
         self.layout = layout;
@@ -107,8 +107,11 @@ impl Sequence {
         let mut layout = self.layout.clone();
         layout.remove(name);
         if !self.contents[name].acknowledged.is_empty() {
-            let (code, said) = self.operator.try_apply(&layout, &[]).await;
-            assert!(code == 2 && said.contains("--accept-data-loss"), "{said}");
+            let (code, output) = self.operator.try_apply(&layout, &[]).await;
+            assert!(
+                code == 2 && output.contains("--accept-data-loss"),
+                "{output}"
+            );
         }
         self.apply(layout, &["--accept-data-loss"])
             .await
@@ -147,9 +150,9 @@ impl Sequence {
                     .is_suspended = is_suspended
             }
             // The previous move still waits for the host that is down.
-            Err(said) => assert!(
-                was_suspended && said.contains("that have its state"),
-                "{said}"
+            Err(output) => assert!(
+                was_suspended && output.contains("that have its state"),
+                "{output}"
             ),
         }
     }
@@ -196,11 +199,11 @@ impl Sequence {
         }
         self.say("back up");
         let file = self.operator.path(&self.next_key());
-        let (code, said) = self
+        let (code, output) = self
             .operator
             .command(&["backup", file.to_str().expect("text")])
             .await;
-        assert_eq!(code, 0, "{said}");
+        assert_eq!(code, 0, "{output}");
         self.backup = Some(Backup {
             file,
             layout: self.layout.clone(),
@@ -218,8 +221,8 @@ impl Sequence {
         }
         let file = self.operator.file(&self.layout, "");
         let [backup, file] = [&backup.file, &file].map(|it| it.to_str().expect("text"));
-        let (code, _, said) = run(&["restore", backup, file]).await;
-        assert_eq!(code, 0, "{said}");
+        let (code, _, output) = run(&["restore", backup, file]).await;
+        assert_eq!(code, 0, "{output}");
         self.operator.launch_all(&self.layout).await;
     }
 
@@ -243,8 +246,8 @@ impl Sequence {
         let file = self.operator.file(&self.layout, "");
         let file = file.to_str().expect("text");
         let recover = ["group", "recover", name, file, "--host", survivor];
-        let (code, _, said) = run(&[&recover[..], &["--accept-data-loss"]].concat()).await;
-        assert_eq!(code, 0, "{said}");
+        let (code, _, output) = run(&[&recover[..], &["--accept-data-loss"]].concat()).await;
+        assert_eq!(code, 0, "{output}");
         self.operator.launch(survivor, &self.layout);
         self.operator.hosts.serves(survivor).await;
         for host in HOSTS.into_iter().filter(|host| *host != survivor) {
