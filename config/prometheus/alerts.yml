@@ -54,7 +54,7 @@ groups:
         expr: max by (about) (bookshop_problems{kind="diverged"}) > 0
         labels: { severity: critical }
         annotations:
-          summary: "a replica of {{ $labels.about }} differs from the others"
+          summary: "a replica of {{ $labels.about }} has diverged from the others"
       - alert: DiskFull
         expr: max by (about) (bookshop_problems{kind="disk-full"}) > 0
         for: 1m

@@ -64,7 +64,7 @@ tests:
         alertname: StateDiverged
         exp_alerts:
           - exp_labels: { severity: critical, about: orders }
-            exp_annotations: { summary: "a replica of orders differs from the others" }
+            exp_annotations: { summary: "a replica of orders has diverged from the others" }
       - eval_time: 12m
         alertname: DiskFull
         exp_alerts:

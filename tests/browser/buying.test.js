@@ -65,7 +65,7 @@ test("an unknown order shows an error message", async () => {
     visit(DESKTOP, async (page) => {
       await page.goto(`${new URL(page.url()).origin}/#/orders/${id}`);
       await page.getByRole("alert").waitFor();
-      assert.match(await page.getByRole("alert").innerText(), /no order with this identity/);
+      assert.match(await page.getByRole("alert").innerText(), /no order with this ID exists/);
     }),
     // The browser itself logs the 404 to its console. No other error is allowed.
     /404/,
@@ -90,7 +90,7 @@ test("an order that got no response is retried with the same idempotency key", (
     const keys = [];
     await page.route("**/checkout", (route) => {
       keys.push(route.request().headers()["idempotency-key"]);
-      const error = { error: { code: "DEADLINE_EXCEEDED", message: "fraud-detection did not answer in time" } };
+      const error = { error: { code: "DEADLINE_EXCEEDED", message: "fraud-detection did not respond in time" } };
       // Respond with 200, so that the browser logs no error to its console.
       return keys.length === 1 ? route.fulfill({ json: error }) : route.continue();
     });

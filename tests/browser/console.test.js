@@ -57,7 +57,7 @@ test("a leader that is killed is replaced, its election is shown, and it comes b
     await group.getByRole("listitem").filter({ hasText: new RegExp(`^(${others.join("|")})leader`) }).waitFor(SOON);
     await page.getByRole("link", { name: "orders", exact: true }).click();
     const election = page.getByRole("region", { name: /^Election of orders, term \d+$/ });
-    await election.getByText("takes writes").first().waitFor(SOON);
+    await election.getByText("accepts writes").first().waitFor(SOON);
     await picture(page, "console-election");
     await go(page, "Cluster");
     await page.getByRole("region", { name: leader, exact: true }).getByText(/^running/).waitFor(SOON);

@@ -26,8 +26,8 @@ class Pod:
         loopback only, so the pod itself always sees the registry as down.
         """
         network = ["--network=host", f"--add-host={REGISTRY_HOST}:127.0.0.1"]
-        said = attempt("podman", "run", "--rm", *network, *self._arguments(self.host)[:-1], "nobody").stderr
-        assert "no host nobody" in said, said
+        stderr = attempt("podman", "run", "--rm", *network, *self._arguments(self.host)[:-1], "nobody").stderr
+        assert "no host nobody" in stderr, stderr
 
     def start(self):
         self.pull()

@@ -121,28 +121,31 @@ mod tests {
 
     #[test]
     fn mistakes_are_named() {
-        check("", expect!["write shares, for example good=90,fraud=10"]);
+        check(
+            "",
+            expect!["expected KIND=WEIGHT pairs, for example good=90,fraud=10"],
+        );
         check(
             "good",
-            expect!["write shares, for example good=90,fraud=10"],
+            expect!["expected KIND=WEIGHT pairs, for example good=90,fraud=10"],
         );
         check(
             "bad=5",
             expect![[
-                r#"there are no "bad" orders; there are good, fraud, oversold, malformed, repeated"#
+                r#"unknown order kind "bad"; expected one of good, fraud, oversold, malformed, repeated"#
             ]],
         );
         check(
             "good=-1",
-            expect![[r#""-1" is no share; write 0 to 1000000"#]],
+            expect![[r#"invalid weight "-1"; expected 0 to 1000000"#]],
         );
         check(
             "good=0,fraud=0",
-            expect!["all shares are 0; give one kind a share"],
+            expect!["all weights are 0; at least one must be positive"],
         );
         check(
             "good=4294967295,fraud=1",
-            expect![[r#""4294967295" is no share; write 0 to 1000000"#]],
+            expect![[r#"invalid weight "4294967295"; expected 0 to 1000000"#]],
         );
     }
 }

@@ -77,16 +77,22 @@ async fn a_lost_answer_is_asked_for_again_and_counts_once() {
 #[tokio::test]
 async fn what_does_not_balance_is_said() {
     let repeated = format!("{LOAD} --mix repeated=1");
-    differs(&load(Mistake::ForgetsKeys, &repeated).await, "became two");
+    differs(
+        &load(Mistake::ForgetsKeys, &repeated).await,
+        "created twice",
+    );
     differs(&load(Mistake::ChargesTwice, LOAD).await, "customers paid");
-    differs(&load(Mistake::LosesOrder, LOAD).await, "does not know");
+    differs(
+        &load(Mistake::LosesOrder, LOAD).await,
+        "not found in the shop",
+    );
     differs(
         &load(Mistake::Oversells, LOAD).await,
         "iliad: 1000 copies before, -",
     );
     differs(
         &load(Mistake::OtherCustomers, LOAD).await,
-        "others bought at the same time",
+        "other customers bought at the same time",
     );
 }
 

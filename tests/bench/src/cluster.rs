@@ -40,8 +40,8 @@ pub fn operate(program: &Path, admin: SocketAddr, arguments: &[&str]) -> Outcome
     match output.status.success() {
         true => Ok(()),
         false => {
-            let said = String::from_utf8_lossy(&output.stderr);
-            Err(format!("{arguments:?}: {said}").into())
+            let stderr = String::from_utf8_lossy(&output.stderr);
+            Err(format!("{arguments:?}: {stderr}").into())
         }
     }
 }

@@ -21,7 +21,7 @@ pub struct Demo {
 
 /// A domestic customer who buys two books.
 const ORDINARY: Demo = Demo {
-    title: "Two books, billed at home: both versions approve it",
+    title: "Two books, domestic billing address: both versions approve it",
     rejected: [false, false],
     name: "John Doe",
     contact: "john.doe@example.com",
@@ -36,7 +36,7 @@ const ORDINARY: Demo = Demo {
 pub const DEMOS: [Demo; 5] = [
     ORDINARY,
     Demo {
-        title: "Ten copies each of dear books, by a card from abroad: only version 2 rejects it",
+        title: "Ten copies each of expensive books, paid with a foreign card: only version 2 rejects it",
         rejected: [false, true],
         contact: "john.doe7@example.com",
         card_number: "6200 0000 0000 0005",
@@ -51,7 +51,7 @@ pub const DEMOS: [Demo; 5] = [
         ..ORDINARY
     },
     Demo {
-        title: "Class sets for a school with an odd address, in a hurry: only version 1 rejects it",
+        title: "Class sets for a school with an unusual e-mail address, next-day shipping: only version 1 rejects it",
         rejected: [true, false],
         name: "Mari Tamm",
         contact: "tellimus77@kool.click",
@@ -69,7 +69,7 @@ pub const DEMOS: [Demo; 5] = [
         ..ORDINARY
     },
     Demo {
-        title: "A gift from somebody who lives abroad, in a hurry: only version 1 rejects it",
+        title: "A gift from a customer who lives abroad, next-day shipping: only version 1 rejects it",
         rejected: [true, false],
         name: "Mari Tamm",
         contact: "mari@tamm.click",
@@ -80,7 +80,7 @@ pub const DEMOS: [Demo; 5] = [
         ..ORDINARY
     },
     Demo {
-        title: "Everything at once: both versions reject it",
+        title: "Many fraud signals combined: both versions reject it",
         rejected: [true, true],
         contact: "x8814920@cards.xyz",
         card_number: "6200 0000 0000 0005",

@@ -80,7 +80,7 @@ const READER: Profile = Profile {
 pub const PROFILES: [Profile; 13] = [
     READER,
     Profile {
-        name: "giver of gifts",
+        name: "gift buyer",
         share: 0.08,
         titles: (1, 3),
         price_cents: (1500, 8000),
@@ -108,7 +108,7 @@ pub const PROFILES: [Profile; 13] = [
         ..READER
     },
     Profile {
-        name: "private person",
+        name: "privacy-conscious buyer",
         share: 0.03,
         titles: (1, 3),
         copies: (1, 1),
@@ -139,7 +139,7 @@ pub const PROFILES: [Profile; 13] = [
         ..READER
     },
     Profile {
-        name: "partner's program",
+        name: "partner API client",
         share: 0.09,
         titles: (1, 4),
         copies: (1, 3),
@@ -158,7 +158,7 @@ pub const PROFILES: [Profile; 13] = [
         ..READER
     },
     Profile {
-        name: "wholesaler's program",
+        name: "wholesaler API client",
         share: 0.04,
         titles: (1, 20),
         copies: (1, 1000),
@@ -176,7 +176,7 @@ pub const PROFILES: [Profile; 13] = [
         ..READER
     },
     Profile {
-        name: "tester of stolen cards",
+        name: "card tester",
         is_fraud: true,
         share: 0.028,
         titles: (1, 1),
@@ -221,7 +221,7 @@ pub const PROFILES: [Profile; 13] = [
         discount: 0.03,
     },
     Profile {
-        name: "thrown-away identity",
+        name: "throwaway identity",
         is_fraud: true,
         share: 0.022,
         titles: (1, 6),
@@ -244,7 +244,7 @@ pub const PROFILES: [Profile; 13] = [
         ..READER
     },
     Profile {
-        name: "crew from abroad",
+        name: "foreign fraud ring",
         is_fraud: true,
         share: 0.014,
         titles: (1, 8),

@@ -80,11 +80,11 @@ impl<O: Outside> Stage<O> {
             self.say(&format!("{key} = {value}: written to {written} nodes"));
         }
         for (key, _) in COPIES {
-            let said = match self.network.outside.is_consistent(key).await {
+            let verdict = match self.network.outside.is_consistent(key).await {
                 true => "the same on all live nodes",
                 false => "differs between live nodes",
             };
-            self.say(&format!("{key}: {said}"));
+            self.say(&format!("{key}: {verdict}"));
         }
         Ok(())
     }

@@ -82,7 +82,7 @@ def perform(event: str, order_id: str, progress: types.Progress, work) -> tuple[
 
 def judge_user(subject: dict) -> dict:
     if fraud.is_disposable(subject["contact"]):
-        return {"code": "FRAUD_DISPOSABLE_EMAIL", "message": "Orders need an e-mail address that stays valid."}
+        return {"code": "FRAUD_DISPOSABLE_EMAIL", "message": "Orders require a permanent e-mail address."}
     return {"code": None, "message": ""}
 
 

@@ -52,13 +52,13 @@ def signs(subject: dict, hour_utc: int) -> list[tuple[float, str]]:
     digits = sum(letter.isdigit() for letter in local)
     words = [word for word in subject["name"].lower().split() if len(word) > 2]
     found = {
-        "Much of the e-mail address is digits.": 2.5 * (digits * 3 > len(local)),
-        "The e-mail address has nothing of the customer's name.": 1.5
+        "The e-mail address contains many digits.": 2.5 * (digits * 3 > len(local)),
+        "The e-mail address contains no part of the customer's name.": 1.5
         * (bool(words) and not any(word in local for word in words)),
         "The number of copies is unusual.": min(subject["copies"] / 10, 4.0) * (subject["copies"] > 10),
-        "The books are to travel fast.": 0.8 * subject["is_fast"],
+        "Fast shipping was requested.": 0.8 * subject["is_fast"],
         "The order was placed at night.": 0.7 * (hour_utc < 5),
-        "The order does not say which device it was placed with.": 0.4 * (not subject["has_device"]),
+        "The order has no device information.": 0.4 * (not subject["has_device"]),
     }
     return sorted(((weight, text) for text, weight in found.items() if weight), reverse=True)
 

@@ -53,6 +53,6 @@ mod tests {
             service: "payment".into(),
             retry_after_ms: 10,
         };
-        check(CallError::Overloaded(overload), "payment has no room now");
+        check(CallError::Overloaded(overload), "payment is overloaded");
     }
 }

@@ -85,8 +85,8 @@ mod tests {
     fn a_request_has_at_most_one_key() {
         check(&[], Ok(None));
         check(&["8e03978e-40d5"], Ok(Some("8e03978e-40d5")));
-        check(&["a", "b"], Err("is there more than once"));
-        check(&["a", "b", "c"], Err("is there more than once"));
+        check(&["a", "b"], Err("appears more than once"));
+        check(&["a", "b", "c"], Err("appears more than once"));
     }
 
     #[test]

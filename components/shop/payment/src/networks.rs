@@ -119,13 +119,13 @@ mod tests {
         let nobody = |text: &str| Reply::Nobody(text.into());
         let down = "maestral is down, bora is down";
         check(&[("down", "bora, maestral")], nobody(down), &[]);
-        let silent = "maestral did not answer, bora did not answer";
+        let silent = "maestral did not respond, bora did not respond";
         check(
             &[("timeout-rate", "1")],
             nobody(silent),
             &["maestral", "bora"],
         );
-        let mixed = "maestral is down, bora answered with an error";
+        let mixed = "maestral is down, bora returned an error";
         check(
             &[("error-rate", "1"), ("down", "maestral")],
             nobody(mixed),

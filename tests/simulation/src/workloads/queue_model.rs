@@ -227,7 +227,7 @@ impl QueueModel {
                         "lease {number} expired at {now_ms}, before {expires_at_ms}"
                     ));
                 }
-                self.fail(held, &format!("the lease of {worker} ran out"), now_ms);
+                self.fail(held, &format!("the lease of {worker} expired"), now_ms);
             }
             "ready" => match self.orders.get_mut(&number).map(|order| &mut order.state) {
                 Some(State::Delayed(until_ms)) if *until_ms > now_ms => {

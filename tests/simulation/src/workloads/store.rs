@@ -74,7 +74,7 @@ impl Model {
                 };
                 let (Some(before), Some(by)) = (before, second.as_i64()) else {
                     return Ok(
-                        json!({ "err": "the value is no number in decimal digits that fits into 64 bits" }),
+                        json!({ "err": "the value is not a decimal integer that fits in 64 bits" }),
                     );
                 };
                 let sum: i64 = before + by;

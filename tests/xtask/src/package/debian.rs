@@ -20,7 +20,7 @@ fi
 if [ -d /run/systemd/system ]; then
     systemctl daemon-reload
 fi
-# What runs goes on with the program that it has: hosts are restarted one after another, by whoever watches them.
+# A running host keeps its current binary. The operator restarts the hosts one at a time.
 "#;
 
 /// The `prerm` script.

@@ -157,11 +157,11 @@ fn what_is_malformed_is_refused_in_words() {
     );
     check(
         vec![component("", digest('0'))],
-        "the name of a service has 1 to 63 bytes, not 0",
+        "a service name must have 1 to 63 bytes, not 0",
     );
     check(
         vec![component(&"a".repeat(64), digest('0'))],
-        "the name of a service has 1 to 63 bytes, not 64",
+        "a service name must have 1 to 63 bytes, not 64",
     );
     check(
         vec![component("a", digest('0')), component("a", digest('1'))],
@@ -213,28 +213,28 @@ fn a_canary_that_makes_no_sense_is_refused() {
     };
     refused_as(
         with_canary(0, &[]),
-        "the canary of b gets 1 to 99 % of the calls, not 0",
+        "the canary of b must get 1 to 99 % of the calls, not 0",
     );
     refused_as(
         with_canary(100, &[]),
-        "the canary of b gets 1 to 99 % of the calls, not 100",
+        "the canary of b must get 1 to 99 % of the calls, not 100",
     );
     refused_as(
         with_canary(5, &[25, 25]),
-        "the canary of b gets 25 % after 25 %: shares grow, up to 100",
+        "the canary of b gets 25 % after 25 %: steps must increase, up to 100",
     );
     refused_as(
         with_canary(5, &[101]),
-        "the canary of b gets 101 % after 5 %: shares grow, up to 100",
+        "the canary of b gets 101 % after 5 %: steps must increase, up to 100",
     );
     let many: Vec<u32> = (6..23).collect();
     refused_as(
         with_canary(5, &many),
-        "the canary of b has 17 more shares, at most 16 are kept",
+        "the canary of b has 17 further steps, the limit is 16",
     );
     let mut same = with_canary(5, &[]);
     same.components[0].digest = digest('c');
-    refused_as(same, "the canary of b is the component that it has");
+    refused_as(same, "the canary of b is the same as its current component");
 }
 
 fn withdrawal(host: &str, reason: &str) -> Withdrawal {
@@ -279,7 +279,7 @@ fn what_a_revision_withdrew_is_part_of_it_and_goes_with_it() {
 #[test]
 fn a_withdrawal_names_a_service_and_a_host() {
     let memory = Memory::default();
-    let expected = "the name of a host has 1 to 63 bytes, not 0";
+    let expected = "a host name must have 1 to 63 bytes, not 0";
     let nobody = with_withdrawal("one", withdrawal("", "slow"));
     refused(&memory, 0, nobody, Refusal::Invalid(expected.into()));
 }

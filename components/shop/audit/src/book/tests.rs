@@ -108,7 +108,7 @@ fn what_is_left_out_or_put_in_between_is_found() {
     };
     check(
         tell_another_end,
-        "entry 5 is not the one that was added last",
+        "entry 5 is not the last entry that was appended",
     );
 }
 

@@ -186,7 +186,7 @@ fn what_another_version_wrote_is_an_error_and_not_a_panic() {
         }
     };
     check(b"t", "the database");
-    check(b"ka", "the line of a key");
+    check(b"ka", "a key's row");
     check(b"va", "a value");
-    check(b"h\0\0\0\0\0\0\0\x01", "a line of the history");
+    check(b"h\0\0\0\0\0\0\0\x01", "a history row");
 }

@@ -30,8 +30,8 @@ fn check_integer(body: &str, expected: Option<i32>) {
 #[test]
 fn a_mistake_is_named_by_its_place() {
     check(r#" {"a": [1, {"b": null}], "": -0.5e+7} "#, Ok(()));
-    check("", Err("the body is not JSON: it ends too early"));
-    check("{", Err("the body is not JSON: it ends too early"));
+    check("", Err("the body is not JSON: unexpected end of input"));
+    check("{", Err("the body is not JSON: unexpected end of input"));
     check("{} {}", Err("the body is not JSON at line 1, column 4"));
     check(
         "{\n \"a\": ,\n}",
@@ -80,7 +80,7 @@ fn an_array_that_is_kept_has_at_most_1000_elements() {
         })
     };
     assert_eq!(kept(1000).map(|kept| kept.len()), Ok(1000));
-    let refusal = "$[1000] is more than the 1000 elements that an array may have";
+    let refusal = "$[1000] exceeds the limit of 1000 elements per array";
     assert_eq!(kept(1001), Err(Refusal::InvalidRequest(refusal.into())));
     check(&array(5000), Ok(()));
 }

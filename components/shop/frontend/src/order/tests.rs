@@ -256,7 +256,10 @@ fn a_body_that_is_no_object_is_no_order() {
     for (body, expected) in [
         ("[]", "$ must be an object, but is an array"),
         ("null", "$ must be an object, but is null"),
-        ("{\"items\": [", "the body is not JSON: it ends too early"),
+        (
+            "{\"items\": [",
+            "the body is not JSON: unexpected end of input",
+        ),
     ] {
         let refusal = parse(body.as_bytes(), "1-2".into()).map(drop);
         assert_eq!(refusal, Err(Refusal::InvalidRequest(expected.into())));

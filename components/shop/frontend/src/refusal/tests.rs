@@ -42,13 +42,13 @@ fn overload(retry_after_ms: u64) -> CallError {
 fn wrong_requests_are_told_what_is_wrong() {
     check(
         Refusal::NotFound,
-        "404 NOT_FOUND: there is nothing here; GET /openapi.yaml says what there is",
+        "404 NOT_FOUND: no such path; see GET /openapi.yaml for the available paths",
     );
     check(
         Refusal::MethodNotAllowed {
             methods: "POST, OPTIONS",
         },
-        "405 METHOD_NOT_ALLOWED: only POST, OPTIONS are possible here (allow: POST, OPTIONS)",
+        "405 METHOD_NOT_ALLOWED: only POST, OPTIONS are allowed for this path (allow: POST, OPTIONS)",
     );
     check(
         Refusal::BodyTooLarge,
@@ -60,7 +60,7 @@ fn wrong_requests_are_told_what_is_wrong() {
     );
     check(
         Refusal::UnknownOrder,
-        "404 UNKNOWN_ORDER: there is no order with this identity, or none any more",
+        "404 UNKNOWN_ORDER: no order with this ID exists, or it is no longer stored",
     );
     check(
         Refusal::IdempotencyKeyReused,
@@ -84,7 +84,7 @@ fn an_overloaded_service_says_when_to_come_back() {
 fn a_late_service_is_named() {
     check_call(
         CallError::DeadlineExceeded(failure()),
-        "504 DEADLINE_EXCEEDED: fraud-detection did not answer in time",
+        "504 DEADLINE_EXCEEDED: fraud-detection did not respond in time",
     );
 }
 
@@ -115,7 +115,7 @@ fn a_key_that_a_service_refuses_is_that_of_the_request() {
     );
     check_call(
         CallError::KeyExpired(failure()),
-        "409 IDEMPOTENCY_KEY_EXPIRED: this Idempotency-Key was sent so long ago that its answer is no longer kept; nothing was done again",
+        "409 IDEMPOTENCY_KEY_EXPIRED: this Idempotency-Key has expired and its response is no longer stored; the request was not repeated",
     );
 }
 
@@ -141,7 +141,7 @@ fn customers_are_told_why_they_are_not_logged_in() {
         ),
         (
             AccountError::Taken,
-            "409 ACCOUNT_EXISTS: there is an account with this e-mail address; log in",
+            "409 ACCOUNT_EXISTS: an account with this e-mail address already exists; log in",
         ),
         (
             AccountError::WrongCredentials,
@@ -153,7 +153,7 @@ fn customers_are_told_why_they_are_not_logged_in() {
         ),
         (
             AccountError::NoSession,
-            "401 NO_SESSION: nobody is logged in, or no longer",
+            "401 NO_SESSION: not logged in, or the session has ended",
         ),
         (
             AccountError::Call(CallError::Cancelled),
@@ -168,11 +168,11 @@ fn customers_are_told_why_they_are_not_logged_in() {
 fn customers_are_told_why_an_order_is_not_cancelled() {
     check(
         CancelError::TooLate.into(),
-        "409 TOO_LATE_TO_CANCEL: the order is being sent and can no longer be cancelled",
+        "409 TOO_LATE_TO_CANCEL: the order is being shipped and can no longer be cancelled",
     );
     check(
         CancelError::NotOpen.into(),
-        "409 ORDER_NOT_OPEN: the order is not waiting to be carried out",
+        "409 ORDER_NOT_OPEN: the order is not awaiting execution",
     );
     check(
         CancelError::Call(CallError::NotFound(failure())).into(),

@@ -236,11 +236,11 @@ fn an_event_that_came_too_early_is_repeated_later() {
 fn services_that_never_agree_end_the_checkout() {
     check(
         "a:never",
-        "VFSab!d transaction-verification is wrong: it wants verify-items only after what comes after it",
+        "VFSab!d transaction-verification is wrong: its prerequisites for verify-items form a cycle",
     );
     check(
         &"c:unknown ".repeat(9),
-        "VFSabcd!Vc!Vc!Vc!Vc!Vc!Vc!Vc!Vc transaction-verification is wrong: it does not do verify-card: it loses the order again and again",
+        "VFSabcd!Vc!Vc!Vc!Vc!Vc!Vc!Vc!Vc transaction-verification is wrong: it refuses to run verify-card: it repeatedly loses the order",
     );
 }
 

@@ -289,7 +289,7 @@ fn an_order_that_the_queue_never_takes_has_failed_and_says_why() {
     check(
         Ok(r#"[{"err":"key-reused"}]"#),
         Status::Failed,
-        Some("the queue has another order under this one's key"),
+        Some("the queue has a different order under this order's key"),
     );
     check(
         Ok(

@@ -128,12 +128,12 @@ fn a_network_that_did_not_answer_is_asked_to_let_go() {
     assert_eq!(
         vote,
         Err(PaymentError::NoNetwork(
-            "maestral did not answer, bora did not answer".into()
+            "maestral did not respond, bora did not respond".into()
         ))
     );
-    let said = said.borrow();
-    let [maestral, bora] = said.as_slice() else {
-        panic!("{said:?}");
+    let lines = said.borrow();
+    let [maestral, bora] = lines.as_slice() else {
+        panic!("{lines:?}");
     };
     assert!(maestral.contains("maestral (simulated) is asked to release") && bora.contains("bora"));
     assert_eq!(book.totals().map(|sums| sums.prepared), Ok(0));

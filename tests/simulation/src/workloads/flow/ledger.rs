@@ -189,7 +189,7 @@ impl Ledger {
             let charge = about("payment", "get")?;
             let parcel = about("fulfilment", "track")?;
             let queued = about("order-queue", "find")?;
-            let says = |what: &str| {
+            let violation = |what: &str| {
                 Err(format!(
                     "in the final state, order {id} {what}: {last}, payment {charge}, parcel {parcel}, queue {queued}"
                 ))
@@ -197,22 +197,22 @@ impl Ledger {
             let is_paid = account.is_paid && !account.is_refunded;
             let is_dead = queued["state"].get("dead").is_some();
             if charge["state"] == "prepared" {
-                return says("still has a prepared payment");
+                return violation("still has a prepared payment");
             }
             if is_paid != account.parcel.is_some() {
-                return says("is paid but not shipped, or shipped but not paid");
+                return violation("is paid but not shipped, or shipped but not paid");
             }
             match last["status"].as_str() {
                 Some("completed") => {
                     let amount_cents = account.order.amount_cents().unwrap_or_default();
                     if !is_paid || (!charge.is_null() && charge["amount-cents"] != amount_cents) {
-                        return says("is completed, but not paid correctly");
+                        return violation("is completed, but not paid correctly");
                     }
                     if account.is_cancelled {
-                        return says("is completed, but its cancellation was confirmed");
+                        return violation("is completed, but its cancellation was confirmed");
                     }
                     if !queued.is_null() {
-                        return says("is completed, but still in the queue");
+                        return violation("is completed, but still in the queue");
                     }
                     sums.completed += 1;
                     sums.completed_cents += amount_cents;
@@ -222,16 +222,18 @@ impl Ledger {
                             u64::from(item.quantity.unsigned_abs());
                     }
                 }
-                Some("failed") if is_paid => return says("has failed, but is paid"),
+                Some("failed") if is_paid => return violation("has failed, but is paid"),
                 // An order that used all its attempts remains as a dead letter for inspection.
                 Some("failed") if !queued.is_null() && !is_dead => {
-                    return says("has failed, but is still in the queue");
+                    return violation("has failed, but is still in the queue");
                 }
                 Some("failed") if last["reason"].is_null() => {
-                    return says("has failed without a reason");
+                    return violation("has failed without a reason");
                 }
                 Some("failed") => {}
-                _ if is_paid || !is_dead => return says("is neither finished nor a dead letter"),
+                _ if is_paid || !is_dead => {
+                    return violation("is neither finished nor a dead letter");
+                }
                 _ => {}
             }
         }
