@@ -82,6 +82,6 @@ async fn a_node_that_recovers_differs_until_it_is_resynchronised() {
     let unknown = "err(unknown-node(\"Node-3\"))";
     check("nodes.fail", &["\"Node-3\""], unknown).await;
     let refused = call(&host, "network.play", &["1", "7"]).await;
-    assert!(refused.contains("there can be 2 to 16 nodes"), "{refused}");
+    assert!(refused.contains("there must be 2 to 16 nodes"), "{refused}");
     host.stop().await;
 }

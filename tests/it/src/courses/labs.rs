@@ -70,8 +70,8 @@ async fn last_kept(cluster: &Cluster) -> u64 {
 /// Stops or starts a service on all hosts through the CLI.
 async fn control(cluster: &Cluster, verb: &str, service: &str) {
     let admin = cluster.host("alpha").admin.to_string();
-    let (code, _, said) = run(&[verb, service, "--admin", &admin]).await;
-    assert_eq!(code, 0, "{verb} {service}: {said}");
+    let (code, _, output) = run(&[verb, service, "--admin", &admin]).await;
+    assert_eq!(code, 0, "{verb} {service}: {output}");
 }
 
 /// Asserts that a request fails promptly with a message that contains `part`.
@@ -159,8 +159,8 @@ async fn connect(address: SocketAddr) -> TcpStream {
 }
 
 async fn say(stream: &mut TcpStream, text: &str) {
-    let said = stream.write_all(text.as_bytes()).await;
-    said.expect("failed to send");
+    let output = stream.write_all(text.as_bytes()).await;
+    output.expect("failed to send");
 }
 
 /// Reads until the server closes the connection.
@@ -207,9 +207,9 @@ async fn the_echo_server_answers_once_and_closes() {
     let program = guest("socket-client");
     let program = program.to_str().expect("text");
     let (grant, address) = (format!("tcp:{address}"), address.to_string());
-    let (code, said, errors) = run(&["exec", "--grant", &grant, program, &address]).await;
+    let (code, output, errors) = run(&["exec", "--grant", &grant, program, &address]).await;
     let expected = "Acknowledged: Hello Distributed World\n";
-    assert_eq!((code, said.as_str()), (0, expected), "{errors}");
+    assert_eq!((code, output.as_str()), (0, expected), "{errors}");
     drop(silent);
     assert!(cluster.terminate().await.status.success());
 }

@@ -25,9 +25,9 @@ async fn backup(hosts: &Hosts, services: &[&str]) -> (Vec<u8>, String) {
         .args(services)
         .output();
     let output = output.await.expect("failed to run the binary");
-    let said = String::from_utf8(output.stderr).expect("text");
-    assert!(output.status.success(), "{said}");
-    (output.stdout, said)
+    let printed = String::from_utf8(output.stderr).expect("text");
+    assert!(output.status.success(), "{printed}");
+    (output.stdout, printed)
 }
 
 /// Restores a backup from stdin.
@@ -47,8 +47,11 @@ async fn restore(hosts: &Hosts, backup: &[u8]) -> (Option<i32>, String) {
         .expect("failed to write to stdin");
     drop(input);
     let output = restoring.wait_with_output().await.expect("it ends");
-    let said = [output.stderr, output.stdout].concat();
-    (output.status.code(), String::from_utf8(said).expect("text"))
+    let printed = [output.stderr, output.stdout].concat();
+    (
+        output.status.code(),
+        String::from_utf8(printed).expect("text"),
+    )
 }
 
 #[tokio::test]
@@ -58,11 +61,17 @@ async fn a_backup_goes_through_a_pipe_into_another_cluster_and_brings_no_cluster
     old.serves("alpha").await;
     leader(&old, &["alpha"]).await;
     enqueue(&old, "alpha", "one").await;
-    let (own, said) = backup(&old, &[]).await;
-    assert!(said.contains(QUEUE) && !said.contains("control"), "{said}");
+    let (own, printed) = backup(&old, &[]).await;
+    assert!(
+        printed.contains(QUEUE) && !printed.contains("control"),
+        "{printed}"
+    );
     // Backups from earlier versions always include the control state.
-    let (all, said) = backup(&old, &["control", QUEUE]).await;
-    assert!(said.contains("control") && all.len() > own.len(), "{said}");
+    let (all, printed) = backup(&old, &["control", QUEUE]).await;
+    assert!(
+        printed.contains("control") && all.len() > own.len(),
+        "{printed}"
+    );
     old.stop("alpha").await;
 
     // A different cluster name, more hosts and different addresses.
@@ -72,11 +81,17 @@ async fn a_backup_goes_through_a_pipe_into_another_cluster_and_brings_no_cluster
     std::fs::write(&new.file, &text).expect("failed to write the cluster file");
     let certificates = new.folder("certs");
     std::fs::remove_dir_all(certificates).expect("certificates should exist");
-    let (code, said) = restore(&new, &all[..all.len() - 1]).await;
-    assert!(code == Some(1) && said.contains("is damaged"), "{said}");
-    let (code, said) = restore(&new, &all).await;
-    assert_eq!(code, Some(0), "{said}");
-    assert!(said.contains("it is of cluster test"), "{said}");
+    let (code, printed) = restore(&new, &all[..all.len() - 1]).await;
+    assert!(
+        code == Some(1) && printed.contains("is corrupt"),
+        "{printed}"
+    );
+    let (code, printed) = restore(&new, &all).await;
+    assert_eq!(code, Some(0), "{printed}");
+    assert!(
+        printed.contains("the backup is from cluster test"),
+        "{printed}"
+    );
     for host in ["beta", "gamma"] {
         new.launch(host);
     }
@@ -120,8 +135,8 @@ async fn a_backup_that_nobody_reads_to_its_end_has_failed() {
     let output = output
         .expect("it ends")
         .expect("failed to wait for the process");
-    let said = String::from_utf8(output.stderr).expect("text");
-    assert_eq!(output.status.code(), Some(1), "{said}");
-    assert!(said.contains("standard output"), "{said}");
+    let printed = String::from_utf8(output.stderr).expect("text");
+    assert_eq!(output.status.code(), Some(1), "{printed}");
+    assert!(printed.contains("standard output"), "{printed}");
     hosts.stop_all().await;
 }

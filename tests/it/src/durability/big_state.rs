@@ -105,16 +105,16 @@ async fn assert_whole(hosts: &Hosts, keys: u64, what: &str, began: Instant) {
         disk = disk.max(disk_bytes(&hosts.folder(host)));
         memory = memory.max(resident_bytes(hosts.pid(host)));
     }
-    let said = format!(
+    let output = format!(
         "{what} in {:.0?}: {} MiB of disk, {} MiB of memory",
         began.elapsed(),
         disk >> 20,
         memory >> 20
     );
-    report(&said);
+    report(&output);
     assert!(
         disk <= 2 * keys * VALUE_BYTES + DISK_BASE_BYTES && memory <= MEMORY_BYTES_MAX,
-        "{said}"
+        "{output}"
     );
 }
 
@@ -161,8 +161,8 @@ async fn a_large_state_is_fetched_restarted_backed_up_and_restored() {
         .display()
         .to_string();
     let (admin, began) = (hosts.address("gamma").admin.to_string(), Instant::now());
-    let (code, _, said) = run(&["backup", &backup, "--admin", &admin]).await;
-    assert_eq!(code, 0, "{said}");
+    let (code, _, output) = run(&["backup", &backup, "--admin", &admin]).await;
+    assert_eq!(code, 0, "{output}");
     assert_whole(&hosts, keys, "backed up", began).await;
 
     for host in HOSTS {
@@ -170,8 +170,8 @@ async fn a_large_state_is_fetched_restarted_backed_up_and_restored() {
         paths::remove_kept(&hosts.folder(host));
     }
     let began = Instant::now();
-    let (code, _, said) = run(&["restore", &backup, &hosts.file.to_string_lossy()]).await;
-    assert_eq!(code, 0, "{said}");
+    let (code, _, output) = run(&["restore", &backup, &hosts.file.to_string_lossy()]).await;
+    assert_eq!(code, 0, "{output}");
     for host in HOSTS {
         hosts.launch(host);
     }

@@ -92,14 +92,14 @@ async fn a_host_that_runs_is_left_alone() {
     let hosts = counted().await;
     for arguments in [vec!["check"], vec!["dump", "--host", "alpha"]] {
         let output = storage(&hosts, &arguments).await;
-        let said = String::from_utf8_lossy(&output.stderr);
-        assert_eq!(output.status.code(), Some(1), "{said}");
+        let printed = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(output.status.code(), Some(1), "{printed}");
         for part in [
-            "host alpha runs",
+            "host alpha is running",
             "is in use",
             "bookshop-host stop-host alpha",
         ] {
-            assert!(said.contains(part), "{part:?} is not in {said}");
+            assert!(printed.contains(part), "{part:?} is not in {printed}");
         }
     }
     hosts.stop_all().await;
@@ -151,11 +151,11 @@ async fn what_a_stopped_host_keeps_is_counted_and_shown_and_not_changed() {
             .all(|entry| entry["kind"] == "command" || entry["kind"] == "term"),
         "{keeper}"
     );
-    let unknown = storage(&hosts, &["dump", "--host", "alpha", "--service", "nobody"]).await;
-    let said = String::from_utf8_lossy(&unknown.stderr);
+    let unknown = storage(&hosts, &["dump", "--host", "alpha", "--service", "unknown"]).await;
+    let printed = String::from_utf8_lossy(&unknown.stderr);
     assert!(
-        said.contains("keeps nothing of service nobody; it has keeper"),
-        "{said}"
+        printed.contains("has no data for service unknown; it has keeper"),
+        "{printed}"
     );
     let after = std::fs::read(log_file(&hosts)).expect("log should exist");
     assert!(before == after, "the log was changed");
@@ -187,16 +187,16 @@ async fn a_damaged_log_is_named_with_its_place_by_the_check_and_by_the_host_that
     let text = storage(&hosts, &["check"]).await;
     let text = String::from_utf8_lossy(&text.stdout).into_owned();
     let way_out = format!(
-        "Put a copy of {} from before back",
+        "Restore an older copy of {} only if",
         hosts.folder("alpha").display()
     );
     for part in [words.as_str(), way_out.as_str()] {
         assert!(text.contains(part), "{part:?} is not in {text}");
     }
     hosts.launch("alpha");
-    let said = hosts.ended("alpha").await;
+    let printed = hosts.ended("alpha").await;
     for part in [words.as_str(), "bookshop-host storage check"] {
-        assert!(said.contains(part), "{part:?} is not in {said}");
+        assert!(printed.contains(part), "{part:?} is not in {printed}");
     }
     flip(&log, 700);
     hosts.launch("alpha");
@@ -224,10 +224,10 @@ async fn a_damaged_state_store_is_named_by_the_check_and_by_the_host_that_refuse
     let problem = &check["hosts"][0]["problems"][0];
     assert_eq!(problem["file"], json!(store), "{check}");
     hosts.launch("alpha");
-    let said = hosts.ended("alpha").await;
+    let printed = hosts.ended("alpha").await;
     let words = format!("state store {} is damaged", store.display());
     for part in [words.as_str(), "bookshop-host storage check"] {
-        assert!(said.contains(part), "{part:?} is not in {said}");
+        assert!(printed.contains(part), "{part:?} is not in {printed}");
     }
     std::fs::write(&store, whole).expect("failed to write the state store");
     hosts.launch("alpha");
@@ -241,7 +241,7 @@ async fn a_missing_half_is_noticed() {
     until_checkpoint(&mut hosts).await;
     for (half, words) in [
         ("state", "the state store is missing"),
-        ("log", "entries that were acknowledged may be missing"),
+        ("log", "acknowledged entries may be missing"),
     ] {
         let folder = hosts.folder("alpha").join(half);
         let aside = folder.with_extension("aside");

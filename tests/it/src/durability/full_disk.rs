@@ -85,10 +85,7 @@ async fn a_full_disk_refuses_commands_and_answers_queries_until_there_is_room() 
     else {
         panic!("{refused:?}");
     };
-    assert!(
-        message.contains("the disk of its host is full"),
-        "{message}"
-    );
+    assert!(message.contains("its host's disk is full"), "{message}");
     // The call that hit the full disk takes effect once space is available. Later calls are
     // refused.
     assert!(maybe_executed, "{message}");

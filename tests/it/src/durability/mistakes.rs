@@ -60,8 +60,8 @@ async fn a_query_that_writes_is_refused() {
         &[
             "keeper",
             "replicated.queries",
-            "may only read",
-            "take it out of the list",
+            "read-only query",
+            "remove it from the list",
         ],
     );
     assert_eq!(ok(&host, "counted", &["\"a\""]).await, "0");
@@ -125,7 +125,7 @@ async fn a_service_that_stores_all_it_may_loses_nothing_and_goes_on_after_deleti
         &[
             "keeper",
             "its limit is 65536",
-            "raise limits.storage, or delete something",
+            "raise limits.storage, or delete data",
         ],
     );
     assert_eq!(ok(&host, "length", &["\"a\""]).await, "some(40000)");
@@ -147,7 +147,7 @@ async fn a_call_that_changes_too_much_at_once_changes_nothing() {
         "trapped",
         &[
             "keeper",
-            "at most 1032192 fit into one entry",
+            "a log entry holds at most 1032192",
             "change less in one call",
         ],
     );

@@ -36,7 +36,7 @@ async fn handles_reads_and_scans_end_at_their_limits() {
     assert_failure(
         &failure.expect_err("too many handles should trap"),
         "trapped",
-        &["4096 handles"],
+        &["4096 open handles"],
     );
     for (offset, expected) in [("0", "1048576"), ("1048576", "7")] {
         let read = ok(&host, "bounds.read-once", &["\"large\"", offset]).await;
@@ -178,10 +178,10 @@ async fn a_host_without_address_space_for_its_pool_says_so_and_serves() {
     }
     assert!(log.contains("cannot reserve memory"), "{log}");
     let api = addresses[0].api.to_string();
-    let (code, answer, said) =
+    let (code, answer, output) =
         crate::replication::group_fixture::run(&["call", "neighbour.ping", "7", "--api", &api])
             .await;
-    assert_eq!((code, answer.trim()), (0, "7"), "{said}");
+    assert_eq!((code, answer.trim()), (0, "7"), "{output}");
 }
 
 #[tokio::test]

@@ -188,7 +188,7 @@ async fn what_is_lost_after_an_answer_is_in_the_log() {
     assert!(replies.iter().all(|reply| reply.status == 200));
     host.until_under_way("visits", 0, 0).await;
     let log = host.log("visits").await;
-    let lost = log.iter().filter(|line| line.contains("had no effect"));
+    let lost = log.iter().filter(|line| line.contains("were discarded"));
     assert_eq!(lost.count() + count(&host, "a").await, VISITS, "{log:?}");
     host.stop().await;
 }
@@ -201,8 +201,8 @@ async fn a_handler_that_does_not_finish_after_its_answer_is_ended_and_the_log_sa
     assert_parts(
         &host.log("visits").await.join("\n"),
         &[
-            "after its answer",
-            "150 ms after the end of its answer",
+            "after its response",
+            "150 ms after the end of its response",
             "limits.time",
         ],
     );

@@ -64,7 +64,7 @@ async fn an_instance_may_serve_many_requests() {
 #[tokio::test]
 async fn a_handler_that_takes_too_much_is_ended() {
     for (limits, path, status, reason) in [
-        ("time = \"300ms\"", "/slow", 504, "did not answer"),
+        ("time = \"300ms\"", "/slow", 504, "did not respond"),
         ("cpu = \"50ms\"", "/spin", 500, "limits.cpu"),
     ] {
         let host = next(&format!("limits = {{ {limits} }}")).await;

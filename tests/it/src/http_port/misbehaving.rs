@@ -86,7 +86,7 @@ async fn a_body_that_never_comes_is_not_waited_for_longer_than_a_body_may_stand_
     assert_eq!(reply.status, 408);
     let (code, message) = reply.error();
     assert_eq!(code, "REQUEST_TIMEOUT");
-    assert_parts(&message, &["did not come in time"]);
+    assert_parts(&message, &["did not arrive in time"]);
     host.until_under_way("hello", 0, 0).await;
     host.stop().await;
 }
@@ -206,7 +206,7 @@ async fn a_handler_that_returns_without_an_answer_is_an_internal_error() {
     let host = hello("/", "").await;
     let reply = while_neighbour_serves(&host, host.get("/silent")).await;
     assert_eq!(reply.status, 500);
-    assert_inside(&host, &reply, &["returned without an answer"]).await;
+    assert_inside(&host, &reply, &["returned without a response"]).await;
     host.stop().await;
 }
 

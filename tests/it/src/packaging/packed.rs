@@ -26,9 +26,9 @@ fn folder() -> PathBuf {
 
 async fn pack(file: &Path, archive: &Path) -> Value {
     let (file, archive) = (file.display().to_string(), archive.display().to_string());
-    let (code, said, errors) = run(&["pack", &file, "--output", &archive, "--json"]).await;
+    let (code, printed, errors) = run(&["pack", &file, "--output", &archive, "--json"]).await;
     assert_eq!(code, 0, "{errors}");
-    serde_json::from_str(&said).expect("JSON")
+    serde_json::from_str(&printed).expect("JSON")
 }
 
 #[tokio::test]
@@ -67,18 +67,18 @@ async fn an_application_in_one_file_runs_where_nothing_else_of_it_is() {
     let (code, _, errors) = run(&["call", "greeter.greet", "\"Ann\"", "--api", &api]).await;
     assert_eq!(code, 0, "{errors}");
     crate::support::cluster::until("the guest has read its input", async || {
-        let (_, said, _) = run(&["logs", "program", "--admin", &admin]).await;
-        said.contains("FIRST").then_some(())
+        let (_, printed, _) = run(&["logs", "program", "--admin", &admin]).await;
+        printed.contains("FIRST").then_some(())
     })
     .await;
 
     let second = second.display().to_string();
     let apply = ["apply", &second, "--yes", "--json", "--admin", &admin];
-    let (code, said, errors) = run(&apply).await;
+    let (code, printed, errors) = run(&apply).await;
     assert_eq!(code, 0, "{errors}");
-    let applied: Value = serde_json::from_str(&said).expect("JSON");
-    assert_eq!(applied["revision"], 2, "{said}");
-    assert!(said.contains("queue"), "{said}");
+    let applied: Value = serde_json::from_str(&printed).expect("JSON");
+    assert_eq!(applied["revision"], 2, "{printed}");
+    assert!(printed.contains("queue"), "{printed}");
     let ended = cluster.terminate().await;
     assert!(ended.status.success(), "{}", ended.lines.join("\n"));
     paths::remove_kept(&data.join("alpha"));
@@ -103,9 +103,9 @@ async fn a_damaged_application_is_refused_before_anything_is_written() {
         &["apply", &archive, "--yes"],
         &["inspect", &archive],
     ] {
-        let (code, _, said) = run(command).await;
+        let (code, _, printed) = run(command).await;
         assert!(code == 1 || code == 2, "{command:?}: {code}");
-        assert!(said.contains("is damaged"), "{command:?}: {said}");
+        assert!(printed.contains("is corrupt"), "{command:?}: {printed}");
     }
     assert!(!data.exists());
     let left = std::fs::read_dir(&folder)

@@ -99,9 +99,9 @@ impl Registry {
 
     /// Runs a push or pull that must succeed, and returns the pinned reference.
     async fn moves(&self, arguments: &[&str]) -> String {
-        let (code, said, errors) = self.run(&[arguments, &["--json"]].concat()).await;
+        let (code, printed, errors) = self.run(&[arguments, &["--json"]].concat()).await;
         assert_eq!(code, 0, "{arguments:?}: {errors}");
-        let moved: Value = serde_json::from_str(&said).expect("JSON");
+        let moved: Value = serde_json::from_str(&printed).expect("JSON");
         moved["reference"].as_str().expect("a text").to_owned()
     }
 
@@ -186,8 +186,8 @@ async fn a_component_runs_from_a_registry_and_comes_back_as_it_was() {
     let (file, addresses) = write_config_with(&["alpha"], KEYS, &section);
     let path = file.display().to_string();
     // `check` fetches the component, so the hosts find it without contacting the registry.
-    let (code, said, errors) = registry.run(&["check", &path]).await;
-    assert_eq!(code, 0, "{said}{errors}");
+    let (code, printed, errors) = registry.run(&["check", &path]).await;
+    assert_eq!(code, 0, "{printed}{errors}");
     assert!(errors.contains("fetched"), "{errors}");
     registry.kept.lock().expect("lock poisoned").clear();
     let cluster = Cluster::spawn(&file, addresses, &[]);
@@ -235,7 +235,7 @@ async fn an_application_goes_through_a_registry_and_damage_is_noticed() {
     let (code, _, errors) = registry.run(&["pull", &pinned, "-o", &second]).await;
     assert_eq!(code, 1, "{errors}");
     assert!(
-        errors.contains("is damaged") || errors.contains("cannot be read"),
+        errors.contains("is corrupt") || errors.contains("cannot be read"),
         "{errors}"
     );
     let (code, _, errors) = registry
@@ -278,10 +278,10 @@ async fn an_archive_with_private_files_is_not_pushed() {
         std::fs::write(layout.join("blobs/sha256").join(&after), manifest).expect("written");
         std::fs::write(layout.join("index.json"), index.replace(before, &after)).expect("written");
         tar(&["cf", &archive, "."]).await;
-        let (code, _, said) = registry
+        let (code, _, printed) = registry
             .run(&["push", &archive, &registry.name("old:1")])
             .await;
-        assert!(code == 1 && said.contains(private), "{said}");
+        assert!(code == 1 && printed.contains(private), "{printed}");
     }
     assert!(registry.kept.lock().expect("lock poisoned").is_empty());
 }

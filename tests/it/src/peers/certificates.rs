@@ -40,23 +40,23 @@ async fn nobody_without_the_papers_of_a_host_gets_in_and_the_log_says_why() {
         (None, "presented no certificate"),
         (
             Some(Papers::read(&same_name, "alpha")),
-            "not signed by this cluster's authority",
+            "not signed by this cluster's CA",
         ),
         (
             Some(Papers::read(&copied, "alpha")),
-            "is of cluster elsewhere, not of test",
+            "belongs to cluster elsewhere, not test",
         ),
         (
             Some(Papers::read(&own, "clients/reports")),
-            "is of client reports, and only hosts may connect here",
+            "belongs to client reports, and only hosts may connect here",
         ),
         (
             Some(Papers::read(&copied, "omega")),
-            "names host omega, which is no other host of the cluster file",
+            "names host omega, which is not a peer in the cluster file",
         ),
         (
             Some(Papers::read(&own, "beta")),
-            "names host beta, which is no other host of the cluster file",
+            "names host beta, which is not a peer in the cluster file",
         ),
     ] {
         if let Ok(mut stream) = shake_hands(beta, papers).await {
@@ -118,7 +118,7 @@ async fn certificates_are_replaced_under_checkouts_and_none_of_them_fails() {
         .await;
         // Alpha may lag by up to a second, and connections only switch over after that.
         for host in ["alpha", "beta"] {
-            until_log(&cluster, host, &["took new certificates"]).await;
+            until_log(&cluster, host, &["loaded new certificates"]).await;
         }
         for _ in 0..20 {
             assert_checkout(&cluster).await;
@@ -157,7 +157,7 @@ async fn clusters_that_are_given_each_others_ports_do_not_talk() {
         addresses.truncate(1);
         let theirs = Cluster::spawn(&file, addresses, &["--host", "alpha"]);
         let why = until_link(&theirs, "alpha", "beta", "down").await;
-        assert_says(&why["reason"], &["is not to be trusted", &right]);
+        assert_says(&why["reason"], &["failed the TLS handshake", &right]);
         let refused = call(&theirs, "alpha", "hostile.echo", &json!([[1]]), WITHIN).await;
         assert_unavailable(
             &refused.expect_err("a host of another cluster should be rejected"),

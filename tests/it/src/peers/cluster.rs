@@ -196,10 +196,10 @@ pub fn assert_unavailable(error: &CallError, executed: bool, parts: &[&str]) {
 
 /// Asserts that the message contains all `parts`.
 #[track_caller]
-pub fn assert_says(said: &impl ToString, parts: &[&str]) {
-    let said = said.to_string();
+pub fn assert_says(actual: &impl ToString, parts: &[&str]) {
+    let actual = actual.to_string();
     for part in parts {
-        assert!(said.contains(part), "{part:?} is not in {said:?}");
+        assert!(actual.contains(part), "{part:?} is not in {actual:?}");
     }
 }
 
@@ -211,8 +211,8 @@ pub async fn command(arguments: &[&str]) -> String {
         stdout,
         stderr,
     } = output.await.expect("failed to run the binary");
-    let said = String::from_utf8_lossy(&stderr);
-    assert!(status.success(), "{arguments:?}: {status}: {said}");
+    let errors = String::from_utf8_lossy(&stderr);
+    assert!(status.success(), "{arguments:?}: {status}: {errors}");
     String::from_utf8(stdout).expect("text")
 }
 

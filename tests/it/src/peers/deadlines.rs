@@ -65,13 +65,13 @@ async fn every_hop_has_less_time_than_the_one_before_and_the_last_that_is_late_i
             let (called, took) = timed(relay(&cluster, 20_000, within)).await;
             assert!(took < within + AT_ONCE, "{called:?} after {took:?}");
             // On a busy machine, a caller may time out before it receives its callee's error.
-            let said = match called {
+            let output = match called {
                 Ok(answer) => answer["err"]["deadline-exceeded"].to_string(),
                 Err(error @ CallError::DeadlineExceeded { .. }) => error.to_string(),
                 Err(other) => panic!("{other:?}"),
             };
-            assert_says(&said, &["did not answer within"]);
-            (said.contains("third") && said.contains("on gamma")).then_some(())
+            assert_says(&output, &["did not respond within"]);
+            (output.contains("third") && output.contains("on gamma")).then_some(())
         },
     )
     .await;
@@ -152,8 +152,8 @@ async fn hosts_whose_clocks_are_hours_apart_work_and_status_says_so() {
     assert_shrinking(&answer.expect("chain should respond"), within);
     let within = Duration::from_millis(700);
     let (called, took) = timed(relay(&skewed, 20_000, within)).await;
-    let said = called.map_or_else(|error| format!("{error:?}"), |answer| answer.to_string());
-    assert_says(&said, &["did not answer within"]);
+    let output = called.map_or_else(|error| format!("{error:?}"), |answer| answer.to_string());
+    assert_says(&output, &["did not respond within"]);
     assert!(took < within + AT_ONCE, "{took:?}");
 
     let admin = skewed.host("gamma").admin.to_string();

@@ -146,14 +146,14 @@ async fn connections_on_which_nothing_more_comes_are_not_kept() {
         .expect("failed to connect");
     throw(&mut halfway, b"\x16\x03\x01\x02\x00\x01").await;
     let mut silent = Vec::new();
-    for said in [
+    for output in [
         &b""[..],
         &PREFACE[..10],
         PREFACE,
         &[PREFACE, b"\x00\x00\xff\x01\x05\x00\x00\x00\x01short"].concat(),
     ] {
         let mut stream = attacked.connection().await;
-        throw(&mut stream, said).await;
+        throw(&mut stream, output).await;
         silent.push(stream);
     }
     attacked.assert_serves().await;
@@ -299,7 +299,7 @@ async fn calls_that_lie_about_their_arguments_are_refused_before_memory_is_taken
         (request, Some(Bytes::new()))
     };
     let too_large = ["incompatible", "limits.arguments"];
-    let unreadable = ["incompatible", "the arguments cannot be read"];
+    let unreadable = ["incompatible", "cannot decode the arguments"];
     for ((request, body), parts) in [
         ((huge, None), too_large),
         (
@@ -317,15 +317,15 @@ async fn calls_that_lie_about_their_arguments_are_refused_before_memory_is_taken
         ),
         (
             telling(b"{\"arguments\": 7}"),
-            ["incompatible", "the types are not what is expected here"],
+            ["incompatible", "invalid types"],
         ),
         (
             with("bookshop-type", "0000000000000000"),
-            ["incompatible", "with other types"],
+            ["incompatible", "has different types for"],
         ),
         (
             without("bookshop-type"),
-            ["incompatible", "with other types"],
+            ["incompatible", "has different types for"],
         ),
         (
             without("traceparent"),
@@ -364,24 +364,21 @@ async fn calls_that_lie_about_their_arguments_are_refused_before_memory_is_taken
             calling("hostile"),
             ["incompatible", "is not SERVICE/INTERFACE.FUNCTION"],
         ),
-        (
-            asking("/"),
-            ["incompatible", "there is no GET / between hosts"],
-        ),
+        (asking("/"), ["incompatible", "unknown peer request GET /"]),
         (
             asking("/probe"),
-            ["incompatible", "there is no GET /probe between hosts"],
+            ["incompatible", "unknown peer request GET /probe"],
         ),
     ] {
         let what = format!("{request:?}");
         let (answer, took) = timed(visitor.ask(request, body)).await;
-        let (status, headers, said) = answer.unwrap_or_else(|error| panic!("{what}: {error}"));
-        assert!(status.as_u16() >= 400, "{what}: {status} {said}");
+        let (status, headers, output) = answer.unwrap_or_else(|error| panic!("{what}: {error}"));
+        assert!(status.as_u16() >= 400, "{what}: {status} {output}");
         assert!(
             headers.contains_key("bookshop-error"),
             "{what}: {headers:?}"
         );
-        assert_says(&said, &parts);
+        assert_says(&output, &parts);
         assert!(took < AT_ONCE, "{what}: after {took:?}");
     }
     attacked.assert_serves().await;
@@ -395,12 +392,12 @@ async fn calls_that_lie_about_their_arguments_are_refused_before_memory_is_taken
         .expect("request should be valid");
     for (request, part) in [
         (slow, "deadline-exceeded"),
-        (probe, "the probe does not end"),
+        (probe, "timed out reading the probe"),
     ] {
         let (answer, took) = timed(visitor.ask(request, None)).await;
-        let (_, _, said) = answer.expect("host should still respond");
-        assert_says(&said, &[part]);
-        assert!(took < 2 * AT_ONCE, "{said} after {took:?}");
+        let (_, _, output) = answer.expect("host should still respond");
+        assert_says(&output, &[part]);
+        assert!(took < 2 * AT_ONCE, "{output} after {took:?}");
     }
 
     // Malformed probes, and a probe that claims to be from another host.
@@ -415,8 +412,8 @@ async fn calls_that_lie_about_their_arguments_are_refused_before_memory_is_taken
         let answer = visitor
             .ask(request, Some(Bytes::copy_from_slice(body)))
             .await;
-        let (status, _, said) = answer.expect("connection should stay open");
-        assert_eq!(status, StatusCode::BAD_REQUEST, "{said}");
+        let (status, _, output) = answer.expect("connection should stay open");
+        assert_eq!(status, StatusCode::BAD_REQUEST, "{output}");
     }
     attacked.end().await;
 }

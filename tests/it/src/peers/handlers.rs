@@ -111,7 +111,7 @@ async fn an_answer_that_breaks_off_on_another_host_is_not_taken_for_a_whole_one(
         .expect("error should include the trace ID");
     let log = cluster.admin("beta", "/v1/logs?service=hello", None).await;
     let log = log.expect("beta should respond").to_string();
-    assert_says(&log, &[id, "returned without an answer"]);
+    assert_says(&log, &[id, "returned without a response"]);
 
     let stream = send(&cluster, "/spin", b"").await;
     until_under_way(&cluster, "beta", "hello", 1).await;

@@ -157,7 +157,7 @@ async fn a_slow_link_delays_its_own_calls_and_a_late_answer_names_the_host() {
     assert_says(
         &error,
         // The call started shortly after its deadline was set.
-        &["on-beta", "host beta", "did not answer within"],
+        &["on-beta", "host beta", "did not respond within"],
     );
     assert!(took >= deadline && took < deadline + AT_ONCE, "{took:?}");
     assert_reaches(&cluster, "alpha", "gamma").await;

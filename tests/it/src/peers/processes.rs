@@ -88,7 +88,7 @@ async fn a_host_that_stands_still_loses_its_calls_to_another_until_it_goes_on() 
     assert!(took < LEFT_OUT_WITHIN, "error arrived after {took:?}");
 
     let why = until_link(&cluster, "alpha", victim, "down").await;
-    assert_says(&why["reason"], &["did not answer within"]);
+    assert_says(&why["reason"], &["did not respond within"]);
     let before = calls_on(&cluster, other(victim), "hostile").await;
     for _ in 0..10 {
         let called = call(&cluster, "alpha", "hostile.echo", &json!([[1]]), AT_ONCE).await;
@@ -187,7 +187,7 @@ async fn a_host_that_comes_back_on_another_port_is_found_there() {
     command(&["start-host", "gamma", "--admin", &admin]).await;
     for other in ["alpha", "beta"] {
         until_link(&cluster, other, "gamma", "up").await;
-        until_log(&cluster, other, &["gamma is at", &new, &old]).await;
+        until_log(&cluster, other, &["gamma moved to", &new, &old]).await;
         let answer = call(&cluster, other, "hostile.echo", &json!([[1]]), AT_ONCE).await;
         assert_eq!(answer, Ok(json!([1])));
     }

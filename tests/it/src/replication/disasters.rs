@@ -35,19 +35,25 @@ async fn one_replica_goes_on_alone_when_the_others_are_gone_and_they_join_it() {
     until_equal(&hosts, &HOSTS).await;
     let file = hosts.file.to_str().expect("text").to_owned();
     let recover = ["group", "recover", QUEUE, &file, "--host", "gamma"];
-    let (code, _, said) = run(&recover).await;
-    assert_eq!(code, 2, "{said}");
-    assert!(said.contains("--accept-data-loss"), "{said}");
+    let (code, _, output) = run(&recover).await;
+    assert_eq!(code, 2, "{output}");
+    assert!(output.contains("--accept-data-loss"), "{output}");
     let recover = [&recover[..], &["--accept-data-loss", "--json"]].concat();
-    let (code, _, said) = run(&recover).await;
-    assert!(code == 1 && said.contains("host gamma runs"), "{said}");
+    let (code, _, output) = run(&recover).await;
+    assert!(
+        code == 1 && output.contains("host gamma is running"),
+        "{output}"
+    );
     hosts.kill("gamma").await;
-    let (code, _, said) = run(&recover).await;
-    assert!(code == 1 && said.contains("which is a majority"), "{said}");
+    let (code, _, output) = run(&recover).await;
+    assert!(
+        code == 1 && output.contains("which is a majority"),
+        "{output}"
+    );
     hosts.kill("alpha").await;
     hosts.kill("beta").await;
-    let (code, done, said) = run(&recover).await;
-    assert_eq!(code, 0, "{said}");
+    let (code, done, output) = run(&recover).await;
+    assert_eq!(code, 0, "{output}");
     let done: Value = serde_json::from_str(&done).expect("JSON");
     assert_eq!(done["replica"], 1_000_001, "{done}");
     // The old majority restarts together. It does not continue on its own, because the recovered
@@ -147,18 +153,18 @@ async fn a_backup_under_load_is_restored_as_it_was() {
     let service = &written["services"][0];
     assert_eq!(service["service"], QUEUE, "{written}");
     let admin = hosts.address("alpha").admin.to_string();
-    let (code, _, said) = run(&["backup", backup, "--admin", &admin]).await;
-    assert!(code == 2 && said.contains("already exists"), "{said}");
+    let (code, _, output) = run(&["backup", backup, "--admin", &admin]).await;
+    assert!(code == 2 && output.contains("already exists"), "{output}");
     let file = hosts.file.to_str().expect("text").to_owned();
-    let (code, _, said) = run(&["restore", backup, &file]).await;
-    assert!(code == 1 && said.contains("is not empty"), "{said}");
+    let (code, _, output) = run(&["restore", backup, &file]).await;
+    assert!(code == 1 && output.contains("is not empty"), "{output}");
     for host in HOSTS {
         hosts.kill(host).await;
         paths::remove_kept(&hosts.folder(host));
     }
     damaged_backups_are_refused(backup, &file).await;
-    let (code, restored, said) = run(&["restore", backup, &file, "--json"]).await;
-    assert_eq!(code, 0, "{said}");
+    let (code, restored, output) = run(&["restore", backup, &file, "--json"]).await;
+    assert_eq!(code, 0, "{output}");
     let restored: Value = serde_json::from_str(&restored).expect("JSON");
     assert_eq!(restored["services"][0]["hash"], service["hash"]);
     for host in HOSTS {
@@ -198,8 +204,9 @@ async fn damaged_backups_are_refused(backup: &str, file: &str) {
     wrong.push(Vec::new());
     for bytes in wrong {
         std::fs::write(&damaged, bytes).expect("failed to write the backup");
-        let (code, _, said) = run(&["restore", &damaged, file]).await;
-        let is_told = said.contains("damaged") || said.contains("is no backup");
-        assert!(code == 1 && is_told, "{said}");
+        let (code, _, output) = run(&["restore", &damaged, file]).await;
+        let is_reported =
+            output.contains("is corrupt") || output.contains("is not a bookshop-host backup");
+        assert!(code == 1 && is_reported, "{output}");
     }
 }

@@ -117,9 +117,9 @@ async fn a_full_disk_of_one_host_keeps_nobody_from_writing() {
         assert_ne!(trio.until_led(&Trio::others(OURS)).await, OURS);
         load.until_answers(100).await;
         disk.make_room();
-        let said = load.compare(&trio).await;
+        let summary = load.compare(&trio).await;
         report(&format!(
-            "{number} large writes until the disk of {OURS} was full, with {leads} as leader; {said}"
+            "{number} large writes until the disk of {OURS} was full, with {leads} as leader; {summary}"
         ));
         assert_eq!(host.stop().await, 0);
         trio.0.stop_all().await;
@@ -183,10 +183,10 @@ async fn refuses_and_rejoins(place: impl Fn(usize) -> usize) {
     let (file, end) = written(&trio, victim);
     flip(&file, place(end));
     trio.launch(victim);
-    let said = trio.ended(victim).await;
+    let output = trio.ended(victim).await;
     let name = file.display().to_string();
     for part in [name.as_str(), "damaged", "storage check"] {
-        assert!(said.contains(part), "{part:?} is not in {said:?}");
+        assert!(output.contains(part), "{part:?} is not in {output:?}");
     }
     load.until_answers(50).await;
     rejoins(&mut trio, victim).await;

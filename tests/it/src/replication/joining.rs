@@ -98,10 +98,10 @@ async fn a_host_that_is_killed_while_it_fetches_the_state_fetches_it_again() {
     .await;
     let mut interrupted = 0;
     for _ in 0..3 {
-        let fetches = trio.log(late).matches("it fetches the state").count();
+        let fetches = trio.log(late).matches("fetching a snapshot").count();
         trio.launch(late);
         until("the host starts fetching the state", async || {
-            (trio.log(late).matches("it fetches the state").count() > fetches).then_some(())
+            (trio.log(late).matches("fetching a snapshot").count() > fetches).then_some(())
         })
         .await;
         let installs = trio.log(late).matches("follows the log from there").count();
@@ -151,11 +151,11 @@ async fn a_host_that_lost_its_disk_gets_a_state_of_many_parts_and_counts_as_a_co
     std::fs::remove_dir_all(trio.folder(lost)).expect("failed to remove the data directory");
     let copies = async |trio: &Trio| {
         let admin = trio.address(leader).admin.to_string();
-        let (code, said, _) = run(&["group", "members", "database", "--admin", &admin]).await;
-        assert_eq!(code, 0, "{said}");
-        said
+        let (code, output, _) = run(&["group", "members", "database", "--admin", &admin]).await;
+        assert_eq!(code, 0, "{output}");
+        output
     };
-    let missing = "2 of 3 replicas have the whole state and a vote:";
+    let missing = "2 of 3 replicas are voters with the complete state:";
     until("the missing copy is reported", async || {
         copies(&trio).await.contains(missing).then_some(())
     })
@@ -163,15 +163,15 @@ async fn a_host_that_lost_its_disk_gets_a_state_of_many_parts_and_counts_as_a_co
     trio.launch(lost);
     trio.until_settled().await;
     until("all replicas are complete voters", async || {
-        let said = copies(&trio).await;
-        let is_voter = said.matches("voter").count() == HOSTS.len();
-        (is_voter && !said.contains("replicas have the whole state")).then_some(())
+        let output = copies(&trio).await;
+        let is_voter = output.matches("voter").count() == HOSTS.len();
+        (is_voter && !output.contains("replicas are voters with the complete state")).then_some(())
     })
     .await;
     trio.until_equal(&HOSTS).await;
     let log = trio.log(lost);
-    assert!(log.contains("it fetches the state"), "{log}");
-    assert!(!log.contains("could not be fetched"), "{log}");
+    assert!(log.contains("fetching a snapshot"), "{log}");
+    assert!(!log.contains("cannot fetch a snapshot"), "{log}");
     // The rejoined host counts towards the quorum. Otherwise the group would not survive losing the
     // leader.
     trio.kill(leader).await;

@@ -88,10 +88,7 @@ fn assert_refused<T: std::fmt::Debug>(what: &str, answer: &Result<T, CallError>,
         panic!("{what}: {answer:?}");
     };
     assert_eq!(service, "database", "{what}: {message}");
-    assert!(
-        message.contains("leader") || message.contains("took over"),
-        "{what}: {message}"
-    );
+    assert!(message.contains("leader"), "{what}: {message}");
     assert!(took < AT_ONCE, "{what}: {message} after {took:?}");
 }
 

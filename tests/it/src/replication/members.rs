@@ -47,9 +47,9 @@ async fn a_host_is_removed_and_added_again_wherever_that_is_typed() {
     enqueue(&hosts, &leads, "three").await;
     until_voters(&hosts, &leads, &stay).await;
     let admin = hosts.address(other).admin.to_string();
-    let (code, _, said) = run(&["group", "remove", QUEUE, "delta", "--admin", &admin]).await;
-    assert_eq!(code, 1, "{said}");
-    assert!(said.contains("no such replica"), "{said}");
+    let (code, _, output) = run(&["group", "remove", QUEUE, "delta", "--admin", &admin]).await;
+    assert_eq!(code, 1, "{output}");
+    assert!(output.contains("no such replica"), "{output}");
     operate(&hosts, other, &["group", "add", QUEUE, &leads]).await;
     let group = until_voters(&hosts, other, &HOSTS).await;
     assert!(replica(&group, &leads)["id"].as_u64() > Some(3), "{group}");
@@ -73,8 +73,8 @@ async fn a_replica_that_the_majority_needs_is_not_removed() {
     })
     .await;
     let admin = hosts.address("alpha").admin.to_string();
-    let (code, _, said) = run(&["group", "remove", QUEUE, follower, "--admin", &admin]).await;
-    assert_eq!(code, 1, "{said}");
+    let (code, _, output) = run(&["group", "remove", QUEUE, follower, "--admin", &admin]).await;
+    assert_eq!(code, 1, "{output}");
     enqueue(&hosts, "alpha", "two").await;
     operate(&hosts, "alpha", &["group", "remove", QUEUE, "gamma"]).await;
     until_voters(&hosts, "alpha", &["alpha", "beta"]).await;

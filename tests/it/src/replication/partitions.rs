@@ -199,14 +199,14 @@ async fn backed_up(mut hosts: Hosts, expected: &BTreeMap<String, u64>) {
     let admin = hosts.address("beta").admin.to_string();
     let backup = hosts.file.with_file_name("ledger.backup");
     let path = backup.to_str().expect("text");
-    let (code, _, said) = run(&["backup", path, "ledger", "--admin", &admin]).await;
-    assert_eq!(code, 0, "{said}");
-    let (code, members, said) = run(&["group", "members", "ledger", "--admin", &admin]).await;
-    assert_eq!(code, 0, "{said}");
+    let (code, _, output) = run(&["backup", path, "ledger", "--admin", &admin]).await;
+    assert_eq!(code, 0, "{output}");
+    let (code, members, output) = run(&["group", "members", "ledger", "--admin", &admin]).await;
+    assert_eq!(code, 0, "{output}");
     assert!(members.contains("ledger:8, term"), "{members}");
     let one = ["group", "members", "ledger:2", "--json", "--admin", &admin];
-    let (code, one, said) = run(&one).await;
-    assert_eq!(code, 0, "{said}");
+    let (code, one, output) = run(&one).await;
+    assert_eq!(code, 0, "{output}");
     let one: Value = serde_json::from_str(&one).expect("JSON");
     assert_eq!((&one["partition"], &one["copies"]), (&json!(2), &json!(3)));
     for host in HOSTS {
@@ -215,9 +215,9 @@ async fn backed_up(mut hosts: Hosts, expected: &BTreeMap<String, u64>) {
 
     // A lower partition count is refused, because the stored keys would not be found.
     write(&hosts.file, 4);
-    let (code, said, _) = run(&["check", hosts.file.to_str().expect("text")]).await;
-    assert_eq!(code, 1, "{said}");
-    assert!(said.contains(REMEDY), "{said}");
+    let (code, output, _) = run(&["check", hosts.file.to_str().expect("text")]).await;
+    assert_eq!(code, 1, "{output}");
+    assert!(output.contains(REMEDY), "{output}");
     for partitions in [4, 0] {
         write(&hosts.file, partitions);
         hosts.launch("alpha");
@@ -231,8 +231,8 @@ async fn backed_up(mut hosts: Hosts, expected: &BTreeMap<String, u64>) {
         paths::remove_kept(&hosts.folder(host));
     }
     let file = hosts.file.to_str().expect("text").to_owned();
-    let (code, _, said) = run(&["restore", path, &file]).await;
-    assert_eq!(code, 0, "{said}");
+    let (code, _, output) = run(&["restore", path, &file]).await;
+    assert_eq!(code, 0, "{output}");
     for host in HOSTS {
         hosts.launch(host);
     }
@@ -258,16 +258,19 @@ async fn a_transfer_succeeds_where_its_host_leads_already() {
     let to = led.values().next().expect("ledger should have partitions");
     let admin = hosts.address("alpha").admin.to_string();
     // The transfer is refused while a partition is moving back to its preferred leader.
-    let said = until("every partition's leadership is transferred", async || {
+    let output = until("every partition's leadership is transferred", async || {
         let transfer = ["group", "transfer", "ledger", "--to", to, "--admin", &admin];
-        let (code, said, reason) = run(&transfer).await;
-        assert!(!reason.contains(&format!("{to} leads")), "{reason}");
-        (code == 0).then_some(said)
+        let (code, output, reason) = run(&transfer).await;
+        for success in [format!("{to} leads"), format!("{to} already leads")] {
+            assert!(!reason.contains(&success), "{reason}");
+        }
+        (code == 0).then_some(output)
     })
     .await;
-    assert_eq!(said.lines().count(), PARTITIONS, "{said}");
-    for (line, group) in said.lines().zip(led.keys()) {
-        assert!(line.starts_with(&format!("{to} leads {group}")), "{said}");
+    assert_eq!(output.lines().count(), PARTITIONS, "{output}");
+    for (line, group) in output.lines().zip(led.keys()) {
+        let line = line.replace(" already leads ", " leads ");
+        assert!(line.starts_with(&format!("{to} leads {group}")), "{output}");
     }
     hosts.stop_all().await;
 }
@@ -282,25 +285,25 @@ async fn a_call_without_its_argument_is_refused_before_anything_runs() {
             .expect("failed to write the cluster file");
         let (code, stdout, stderr) = run(&["check", &file]).await;
         assert_ne!(code, 0, "{to}");
-        let said = stdout + &stderr;
-        assert!(said.contains(expected), "{expected}: {said}");
+        let output = stdout + &stderr;
+        assert!(output.contains(expected), "{expected}: {output}");
     };
     check(
         "by = \"account\"",
         "by = \"text\"",
-        "no call of it would find its partition",
+        "calls to it cannot be routed to a partition",
     )
     .await;
     check(
         ", across = [\"fixture:partitions/ledger.balances\"]",
         "",
-        "name it in across",
+        "add it to across",
     )
     .await;
     check(
         "ledger.balances\"] }",
         "ledger.balance\"] }",
-        "can only be joined if they are lists",
+        "can only be merged if they are lists",
     )
     .await;
     check(

@@ -116,8 +116,8 @@ async fn partitions_are_added_under_load_without_a_failed_call() {
     };
     let grow = async {
         for (from, to) in [(1, 2), (2, 8)] {
-            let (is_applied, said) = apply(&hosts, from, to).await;
-            assert!(is_applied, "{said}");
+            let (is_applied, output) = apply(&hosts, from, to).await;
+            assert!(is_applied, "{output}");
             let (slices, _) = shares(&hosts).await.expect("status should be available");
             assert_eq!(slices, vec![64 / to as u64; to]);
         }
@@ -156,19 +156,19 @@ async fn partitions_are_added_under_load_without_a_failed_call() {
     component.extend(b"\x00\x03\x02v2");
     let next = hosts.file.with_file_name("next.wasm");
     std::fs::write(&next, component).expect("failed to write the component");
-    let (is_swapped, said) =
+    let (is_swapped, output) =
         command(&hosts, &["swap", "ledger", next.to_str().expect("text")]).await;
-    assert!(is_swapped, "{said}");
+    assert!(is_swapped, "{output}");
     expected.values_mut().for_each(|balance| *balance += BONUS);
     until("all slices are migrated", async || {
         (balances(&hosts, "beta").await == expected).then_some(())
     })
     .await;
 
-    let (is_applied, said) = apply(&hosts, 8, 4).await;
+    let (is_applied, output) = apply(&hosts, 8, 4).await;
     assert!(
-        !is_applied && said.contains("write partitions = 8"),
-        "{said}"
+        !is_applied && output.contains("write partitions = 8"),
+        "{output}"
     );
     hosts.stop_all().await;
 }
@@ -190,10 +190,10 @@ async fn hosts_that_restart_one_by_one_with_the_most_partitions_are_ready_meanwh
     })
     .await;
     let backup = hosts.file.with_file_name("early.backup");
-    let (is_written, said) = command(&hosts, &["backup", backup.to_str().expect("text")]).await;
+    let (is_written, output) = command(&hosts, &["backup", backup.to_str().expect("text")]).await;
     assert!(
-        !is_written && said.contains("63 of its 64 slices"),
-        "{said}"
+        !is_written && output.contains("63 of its 64 slices"),
+        "{output}"
     );
     // The last kill may happen while slices are moving.
     for host in ["beta", "gamma", "alpha"] {

@@ -18,9 +18,9 @@ async fn a_rolling_restart_under_load_fails_no_call() {
     load.until_answers(50).await;
     let failures = load.failures();
     let slowest = load.slowest();
-    let said = load.compare(&trio).await;
+    let summary = load.compare(&trio).await;
     report(&format!(
-        "rolling restart: {said}; slowest write {} ms",
+        "rolling restart: {summary}; slowest write {} ms",
         slowest.as_millis()
     ));
     // A client whose host stops gets a connection error and moves to another host. No host may

@@ -37,7 +37,7 @@ async fn an_endless_loop_ends_with_its_deadline_if_that_comes_first() {
     assert_failure(
         &failure,
         "deadline-exceeded",
-        &["hostile", "did not answer within"],
+        &["hostile", "did not respond within"],
     );
     host.until_under_way("hostile", 0, 0).await;
     host.stop().await;

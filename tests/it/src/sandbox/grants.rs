@@ -261,11 +261,7 @@ async fn no_name_leads_to_the_admin_interface() {
     let host = with_resolver(os, r#""tcp:inside.test:ADMIN", "http:inside.test:ADMIN""#).await;
     let address = format!("inside.test:{}", host.host.admin.port());
     assert_parts(&ask(&host, "hostile.connect", &address).await, &["err("]);
-    assert_logged(
-        &host,
-        &["refused a connection", "the admin interface of a host"],
-    )
-    .await;
+    assert_logged(&host, &["refused a connection", "a host's admin interface"]).await;
     let authority = format!("{address:?}");
     let fetched = host
         .call("ungranted.fetch", &[&authority, "\"/v1/status\""])

@@ -17,12 +17,7 @@ async fn a_truncated_file_is_refused_and_loaded_once_it_is_whole() {
     let wasm = written("truncated.wasm", &whole[..whole.len() / 2]);
     let host = broken(&wasm).await;
     let file = wasm.display().to_string();
-    assert_refused(
-        &host,
-        "broken",
-        &["cannot compile", &file, "build it again"],
-    )
-    .await;
+    assert_refused(&host, "broken", &["cannot compile", &file, "rebuild it"]).await;
     std::fs::write(&wasm, whole).expect("failed to write the component");
     host.until_state("broken", "running").await;
     assert_eq!(host.call("broken.count", &[]).await, Ok(vec!["0".into()]));

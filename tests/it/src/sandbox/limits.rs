@@ -16,7 +16,7 @@ async fn a_call_that_waits_longer_than_it_may_ends_with_its_deadline() {
     assert_failure(
         &failure,
         "deadline-exceeded",
-        &["hostile", "did not answer within"],
+        &["hostile", "did not respond within"],
     );
     host.until_under_way("hostile", 0, 0).await;
     endure(&host, "hostile.nap", &["1"]).await;
@@ -92,7 +92,7 @@ async fn a_call_that_waits_for_its_turn_too_long_ends_with_its_deadline() {
     assert_failure(
         &failure,
         "deadline-exceeded",
-        &["hostile", "got no free slot within"],
+        &["hostile", "did not get a free slot within"],
     );
     host.stop().await;
 }
@@ -159,13 +159,13 @@ async fn a_stopped_service_is_unavailable_with_the_command_that_starts_it() {
 async fn an_unknown_service_cannot_be_stopped() {
     let host = TestHost::start(&neighbour()).await;
     let failure = host
-        .admin("/v1/services/nobody/stop", Some(&json!({})))
+        .admin("/v1/services/unknown/stop", Some(&json!({})))
         .await
         .expect_err("unknown");
     assert_failure(
         &failure,
         "not-found",
-        &["no service nobody", "bookshop-host status"],
+        &["no service unknown", "bookshop-host status"],
     );
     assert_neighbour_serves(&host).await;
     host.stop().await;

@@ -136,7 +136,7 @@ async fn an_export_of_the_wrong_type_is_refused_where_it_is_imported() {
     let host = TestHost::start(&sections).await;
     let parts = [
         "caller imports fixture:hostile/neighbour@0.1.ping",
-        "wrong exports with another type",
+        "wrong exports with an incompatible type",
         "build both against the same interface",
         "parameter value: the caller uses u32, the callee string",
     ];
@@ -151,8 +151,8 @@ async fn a_synchronous_component_with_an_asynchronous_import_is_refused() {
         TestHost::start(&(service("relay", &text_guest("sync-imports-async"), "") + &neighbour()))
             .await;
     let parts = [
-        "relay exports only functions that are not async",
-        "imports fixture:hostile/neighbour@0.1.ping",
+        "relay exports only synchronous functions",
+        "async import fixture:hostile/neighbour@0.1.ping",
         "wit/sync",
     ];
     assert_refused(&host, "relay", &parts).await;

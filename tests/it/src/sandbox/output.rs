@@ -48,7 +48,7 @@ async fn count(host: &TestHost, start: &str) -> (u64, u64) {
     let kept = log.iter().filter(|line| line.starts_with(start)).count() as u64;
     let dropped = log.iter().filter_map(|line| {
         let number =
-            line.strip_suffix(" lines were dropped: more than limits.log-lines-per-second")?;
+            line.strip_suffix(" lines were dropped: limits.log-lines-per-second exceeded")?;
         Some(number.parse::<u64>().expect("count should be a number"))
     });
     (kept, dropped.sum())

@@ -31,8 +31,8 @@ impl Customers {
             tasks.spawn(async move {
                 let (mut approved, mut failed) = (0, 0);
                 while !is_over.load(Ordering::SeqCst) {
-                    let said = visit(address, "POST", &good_order().to_string()).await;
-                    match said.is_ok_and(|said| said.starts_with("HTTP/1.1 200 ")) {
+                    let output = visit(address, "POST", &good_order().to_string()).await;
+                    match output.is_ok_and(|output| output.starts_with("HTTP/1.1 200 ")) {
                         true => approved += 1,
                         false => failed += 1,
                     }
@@ -89,13 +89,13 @@ async fn a_canary_gets_larger_shares_and_then_all_calls_and_fails_none() {
     let cluster = start("50ms").await;
     let customers = Customers::come(&cluster, &HOSTS);
     let shares = ["--canary", "10%,50%,100%", "--every", "4s"];
-    let (said, small, large) = tokio::join!(
+    let (output, small, large) = tokio::join!(
         rollout(&cluster, "beta", "fraud-detection-v2", &shares),
         until_share(&cluster, "alpha", 10),
         until_share(&cluster, "gamma", 50),
     );
-    assert_eq!(said.0, 0, "{}", said.1);
-    assert!(said.1.contains("gets 10 % of the calls"), "{}", said.1);
+    assert_eq!(output.0, 0, "{}", output.1);
+    assert!(output.1.contains("gets 10 % of the calls"), "{}", output.1);
     for host in HOSTS {
         let good = digest(&paths::guest("fraud-detection-v2"));
         assert_eq!(running(&cluster, host).await.0, good, "{host}");
@@ -112,8 +112,11 @@ async fn a_canary_gets_larger_shares_and_then_all_calls_and_fails_none() {
         "canary at 10 % {small}, at 50 % {large}; {approved} checkouts"
     ));
     assert_eq!(failed, 0, "of {approved}");
-    let (_, said) = command(&cluster, "beta", &["versions", SERVICE]).await;
-    assert!(said.contains("active") && said.contains("before"), "{said}");
+    let (_, output) = command(&cluster, "beta", &["versions", SERVICE]).await;
+    assert!(
+        output.contains("active") && output.contains("before"),
+        "{output}"
+    );
     let ended = cluster.terminate().await;
     assert!(ended.status.success(), "{}", ended.lines.join("\n"));
 }
@@ -124,10 +127,10 @@ async fn a_canary_that_is_worse_is_withdrawn_from_all_hosts() {
     let before = running(&cluster, "alpha").await;
     let customers = Customers::come(&cluster, &HOSTS);
     let shares = ["--canary", "20%,100%", "--every", "1min"];
-    let (code, said) = rollout(&cluster, "gamma", "fraud-detection-v3", &shares).await;
-    assert_eq!(code, 1, "{said}");
-    assert!(said.contains("canary withdrawn by "), "{said}");
-    assert!(said.contains("calls failed since the swap"), "{said}");
+    let (code, output) = rollout(&cluster, "gamma", "fraud-detection-v3", &shares).await;
+    assert_eq!(code, 1, "{output}");
+    assert!(output.contains("canary withdrawn by "), "{output}");
+    assert!(output.contains("calls failed since the swap"), "{output}");
     until("no host has a canary", async || {
         canary(&cluster, "beta").await.is_none().then_some(())
     })
@@ -142,8 +145,8 @@ async fn a_canary_that_is_worse_is_withdrawn_from_all_hosts() {
     ));
     // Three failures on one host are enough. Other hosts may have seen as many at the same time.
     assert!((3..=12).contains(&failed), "{failed} of {approved}");
-    let (_, said) = command(&cluster, "beta", &["versions", SERVICE]).await;
-    assert!(said.contains("canary withdrawn by "), "{said}");
+    let (_, output) = command(&cluster, "beta", &["versions", SERVICE]).await;
+    assert!(output.contains("canary withdrawn by "), "{output}");
     let ended = cluster.terminate().await;
     assert!(ended.status.success(), "{}", ended.lines.join("\n"));
 }
@@ -155,11 +158,11 @@ async fn a_rollout_goes_on_when_the_host_dies_that_was_told() {
     let shares = ["--canary", "20%,60%,100%", "--every", "5s", "--no-wait"];
     // Watch concurrently: on a busy machine, the rollout may reach the next share before the
     // command exits.
-    let ((code, said), _) = tokio::join!(
+    let ((code, output), _) = tokio::join!(
         rollout(&cluster, "beta", "fraud-detection-v2", &shares),
         until_share(&cluster, "alpha", 20),
     );
-    assert_eq!(code, 0, "{said}");
+    assert_eq!(code, 0, "{output}");
     let beta = cluster.until_state("beta", "running").await;
     let pid = beta["pid"].as_u64().expect("it runs") as u32;
     kill(pid, "KILL").await;
@@ -187,20 +190,20 @@ async fn a_canary_may_stay_at_its_share_and_be_taken_back_by_hand() {
     let cluster = start("50ms").await;
     let before = running(&cluster, "alpha").await;
     let mut visitors = Visitors::start(cluster.host("alpha").http);
-    let (code, said) = rollout(
+    let (code, output) = rollout(
         &cluster,
         "alpha",
         "fraud-detection-v2",
         &["--canary", "30%"],
     )
     .await;
-    assert_eq!(code, 0, "{said}");
-    let (_, said) = command(&cluster, "gamma", &["versions", SERVICE]).await;
-    assert!(said.contains("canary, 30 % of the calls"), "{said}");
-    let (_, said) = command(&cluster, "gamma", &["status"]).await;
+    assert_eq!(code, 0, "{output}");
+    let (_, output) = command(&cluster, "gamma", &["versions", SERVICE]).await;
+    assert!(output.contains("canary, 30 % of the calls"), "{output}");
+    let (_, output) = command(&cluster, "gamma", &["status"]).await;
     assert!(
-        said.contains("CANARY OF") && said.contains("30 %"),
-        "{said}"
+        output.contains("CANARY OF") && output.contains("30 %"),
+        "{output}"
     );
     // A restarted process restores the canary's share.
     let alpha = cluster.until_state("alpha", "running").await;
@@ -216,10 +219,10 @@ async fn a_canary_may_stay_at_its_share_and_be_taken_back_by_hand() {
         (service["canary"]["percent"] == 30).then_some(())
     })
     .await;
-    let (code, said) = command(&cluster, "beta", &["rollback", SERVICE]).await;
+    let (code, output) = command(&cluster, "beta", &["rollback", SERVICE]).await;
     assert!(
-        code == 0 && said.contains("gets no calls any more"),
-        "{said}"
+        code == 0 && output.contains("no longer gets calls"),
+        "{output}"
     );
     for host in HOSTS {
         assert_eq!(running(&cluster, host).await.0, before.0, "{host}");
@@ -233,22 +236,22 @@ async fn what_needs_more_is_refused_until_that_is_granted() {
     let cluster = start_with(&placed("plain", "fixture-neighbour", &HOSTS, "")).await;
     let file = paths::guest("fixture-http-visits").display().to_string();
     let swap = ["swap", "plain", &file];
-    let (code, said) = command(&cluster, "beta", &swap).await;
+    let (code, output) = command(&cluster, "beta", &swap).await;
     let line = "add to [service.plain]: replicated = ";
-    assert!(code == 1 && said.contains(line), "{said}");
+    assert!(code == 1 && output.contains(line), "{output}");
     let grant = ["--grant", "storage = \"volatile\""];
-    let (code, said) = command(&cluster, "beta", &[&swap[..], &grant].concat()).await;
-    assert_eq!(code, 0, "{said}");
-    let (_, said) = command(&cluster, "alpha", &["control", "--file", "2"]).await;
-    assert!(said.contains("storage = \"volatile\""), "{said}");
+    let (code, output) = command(&cluster, "beta", &[&swap[..], &grant].concat()).await;
+    assert_eq!(code, 0, "{output}");
+    let (_, output) = command(&cluster, "alpha", &["control", "--file", "2"]).await;
+    assert!(output.contains("storage = \"volatile\""), "{output}");
     let bad = ["--grant", "grant = 7"];
     let other = paths::guest("fixture-neighbour").display().to_string();
-    let (code, said) = command(
+    let (code, output) = command(
         &cluster,
         "beta",
         &[&["swap", "plain", &other], &bad[..]].concat(),
     )
     .await;
-    assert!(code != 0 && said.contains("grant"), "{said}");
+    assert!(code != 0 && output.contains("grant"), "{output}");
     cluster.terminate().await;
 }

@@ -58,8 +58,8 @@ async fn put(cluster: &Cluster, through: &str, service: &str, key: Option<&str>)
 
 async fn replace(cluster: &Cluster, service: &str, guest: &str) {
     let file = paths::guest(guest).display().to_string();
-    let (code, said) = command(cluster, "gamma", &["swap", service, &file]).await;
-    assert_eq!(code, 0, "{said}");
+    let (code, output) = command(cluster, "gamma", &["swap", service, &file]).await;
+    assert_eq!(code, 0, "{output}");
 }
 
 #[tokio::test]
@@ -95,8 +95,8 @@ async fn callers_of_another_version_of_the_interface_are_served_on_all_hosts_mea
     let options = CallOptions::default();
     let rows = call_with(&cluster, "alpha", "shelf.rows", &json!([]), &options).await;
     assert_eq!(rows, Ok(json!(2)));
-    let (code, said) = command(&cluster, "alpha", &["rollback", "shelf"]).await;
-    assert_eq!(code, 0, "{said}");
+    let (code, output) = command(&cluster, "alpha", &["rollback", "shelf"]).await;
+    assert_eq!(code, 0, "{output}");
     assert_eq!(put(&cluster, "alpha", "reader", None).await, FIRST);
     let cluster = Arc::into_inner(cluster).expect("all callers should have finished");
     cluster.terminate().await;

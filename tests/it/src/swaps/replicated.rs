@@ -50,8 +50,8 @@ async fn database(trio: &Trio, host: &str) -> Option<String> {
 async fn begin_swap(trio: &Trio, told: &str, file: &str) {
     let admin = trio.address(told).admin.to_string();
     let arguments = ["swap", "database", file, "--no-wait", "--admin", &admin];
-    let (code, _, said) = run(&arguments).await;
-    assert_eq!(code, 0, "{said}");
+    let (code, _, output) = run(&arguments).await;
+    assert_eq!(code, 0, "{output}");
 }
 
 /// Waits until these hosts run the database component with this digest.
@@ -90,9 +90,9 @@ async fn upgrades_of_a_replicated_service_lose_and_double_nothing_and_stop_no_wr
     }
     assert_eq!(HOSTS.map(|host| trio.pid(host)), pids);
     let (failures, slowest) = (load.failures(), load.slowest());
-    let said = load.compare(&trio).await;
+    let summary = load.compare(&trio).await;
     report(&format!(
-        "six upgrades of the database: {said}; slowest write {} ms",
+        "six upgrades of the database: {summary}; slowest write {} ms",
         slowest.as_millis()
     ));
     assert!(failures.is_empty(), "{failures:?}");
@@ -114,8 +114,10 @@ async fn an_upgrade_goes_on_whichever_host_is_killed_in_the_middle_of_it() {
         trio.launch(killed);
         until_run(&trio, &HOSTS, digest).await;
     }
-    let said = load.compare(&trio).await;
-    report(&format!("a host killed in each of nine upgrades: {said}"));
+    let summary = load.compare(&trio).await;
+    report(&format!(
+        "a host killed in each of nine upgrades: {summary}"
+    ));
 }
 
 #[tokio::test]
@@ -136,8 +138,10 @@ async fn an_upgrade_and_the_failure_of_the_leader_in_the_same_moment_lose_and_do
         trio.launch(leader);
         until_run(&trio, &HOSTS, digest).await;
     }
-    let said = load.compare(&trio).await;
-    report(&format!("a leader killed in each of six upgrades: {said}"));
+    let summary = load.compare(&trio).await;
+    report(&format!(
+        "a leader killed in each of six upgrades: {summary}"
+    ));
 }
 
 /// Starts a tally with three replicas, using the first version's state format.
@@ -192,8 +196,8 @@ async fn a_version_makes_the_state_of_the_one_before_its_own_while_others_count(
             looks
         });
     }
-    let (code, said) = swap(&cluster, "fixture-tally-next").await;
-    assert_eq!(code, 0, "{said}");
+    let (code, output) = swap(&cluster, "fixture-tally-next").await;
+    assert_eq!(code, 0, "{output}");
     is_over.store(true, Ordering::SeqCst);
     let looks: u64 = lookers.join_all().await.into_iter().sum();
     let mut counts = Vec::new();
@@ -225,24 +229,24 @@ async fn a_version_that_cannot_migrate_the_state_is_refused_and_another_leader_m
     for more in [&[] as &[&str], &["--dry-run"]] {
         let file = paths::guest("fixture-tally-next").display().to_string();
         let swap = [&["swap", "tally", &file], more].concat();
-        let (code, said) = command(&cluster, "beta", &swap).await;
-        assert_eq!(code, 1, "{said}");
+        let (code, output) = command(&cluster, "beta", &swap).await;
+        assert_eq!(code, 1, "{output}");
         let expected = "its migration fails on a copy of the state";
-        assert!(said.contains(expected), "{said}");
+        assert!(output.contains(expected), "{output}");
     }
     assert_eq!(asked(&cluster, "gamma", "count", json!([])).await, 2);
     asked(&cluster, "beta", "spoil", json!([false])).await;
-    let (code, said) = swap(&cluster, "fixture-tally-next").await;
-    assert_eq!(code, 0, "{said}");
+    let (code, output) = swap(&cluster, "fixture-tally-next").await;
+    assert_eq!(code, 0, "{output}");
     assert_eq!(asked(&cluster, "gamma", "count", json!([])).await, 3);
-    let (code, said) = command(&cluster, "alpha", &["group", "transfer", "tally"]).await;
-    assert_eq!(code, 0, "{said}");
+    let (code, output) = command(&cluster, "alpha", &["group", "transfer", "tally"]).await;
+    assert_eq!(code, 0, "{output}");
     assert_eq!(asked(&cluster, "beta", "count", json!([])).await, 4);
     assert_eq!(asked(&cluster, "alpha", "total", json!([])).await, 4);
     // The previous version cannot read the migrated state.
-    let (code, said) = command(&cluster, "alpha", &["rollback", "tally"]).await;
-    let expected = "and this one exports no bookshop:platform/migration";
-    assert!(code == 1 && said.contains(expected), "{said}");
+    let (code, output) = command(&cluster, "alpha", &["rollback", "tally"]).await;
+    let expected = "and this version exports no bookshop:platform/migration";
+    assert!(code == 1 && output.contains(expected), "{output}");
     assert_eq!(asked(&cluster, "beta", "count", json!([])).await, 5);
     cluster.terminate().await;
 }
@@ -256,8 +260,8 @@ async fn a_host_that_comes_back_with_the_version_before_shows_nobody_what_was_mi
         u32::try_from(gamma["pid"].as_u64().expect("it runs")).expect("pid should fit in u32");
     kill(pid, "STOP").await;
     let file = paths::guest("fixture-tally-next").display().to_string();
-    let (code, said) = command(&cluster, "alpha", &["swap", "tally", &file, "--no-wait"]).await;
-    assert_eq!(code, 0, "{said}");
+    let (code, output) = command(&cluster, "alpha", &["swap", "tally", &file, "--no-wait"]).await;
+    assert_eq!(code, 0, "{output}");
     let digest = component::digest(&std::fs::read(&file).expect("guest should be built"));
     for host in ["alpha", "beta"] {
         until(&format!("{host} runs the next version"), async || {
@@ -312,8 +316,8 @@ async fn a_daemon_is_told_to_finish_and_the_next_one_runs_after_it() {
     std::fs::write(&file, [bytes.as_slice(), &[0, 2, 1, b'n']].concat())
         .expect("failed to write the component");
     let file = file.display().to_string();
-    let (code, said) = command(&cluster, "beta", &["swap", "daemon", &file]).await;
-    assert_eq!(code, 0, "{said}");
+    let (code, output) = command(&cluster, "beta", &["swap", "daemon", &file]).await;
+    assert_eq!(code, 0, "{output}");
     // The first daemon finishes cleanly, exactly once.
     until("the first daemon has finished", async || {
         (beats("end").await == 1).then_some(())
@@ -335,10 +339,10 @@ async fn a_daemon_is_told_to_finish_and_the_next_one_runs_after_it() {
     assert_eq!(daemon["state"], "running", "{daemon}");
     let file = paths::guest("fixture-daemon").display().to_string();
     let canary = ["swap", "daemon", &file, "--canary", "5%"];
-    let (code, said) = command(&cluster, "beta", &canary).await;
+    let (code, output) = command(&cluster, "beta", &canary).await;
     assert!(
-        code == 1 && said.contains("it is a daemon, and would run twice"),
-        "{said}"
+        code == 1 && output.contains("it is a daemon, and would run twice"),
+        "{output}"
     );
     cluster.terminate().await;
 }

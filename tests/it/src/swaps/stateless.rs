@@ -92,8 +92,8 @@ async fn twenty_swaps_under_load_fail_no_call_and_restart_no_host() {
         .collect();
     for turn in 0..20 {
         let file = &files[turn % 2];
-        let (code, said) = swap(&cluster, HOSTS[turn % 3], file).await;
-        assert_eq!(code, 0, "{said}");
+        let (code, output) = swap(&cluster, HOSTS[turn % 3], file).await;
+        assert_eq!(code, 0, "{output}");
         for host in HOSTS {
             let (digest_of, ordinal) = running(&cluster, host).await;
             assert_eq!(digest_of, digest(file), "{host}");
@@ -120,13 +120,13 @@ async fn a_cluster_that_is_up_takes_writes_and_swaps() {
     let cluster = spawn(&shop());
     cluster.until_said(" is up: ").await;
     // A replicated service records the checkout.
-    let (status, said) = cluster
+    let (status, output) = cluster
         .checkout("beta", &good_order())
         .await
         .expect("host should respond");
-    assert_eq!(status, 200, "{said}");
-    let (code, said) = swap(&cluster, "gamma", &paths::guest("fraud-detection-v2")).await;
-    assert_eq!(code, 0, "{said}");
+    assert_eq!(status, 200, "{output}");
+    let (code, output) = swap(&cluster, "gamma", &paths::guest("fraud-detection-v2")).await;
+    assert_eq!(code, 0, "{output}");
     cluster.terminate().await;
 }
 
@@ -138,10 +138,10 @@ async fn what_does_not_run_is_replaced_only_by_what_does() {
         let file = paths::guest(guest).display().to_string();
         command(&cluster, "alpha", &["swap", "caller", &file]).await
     };
-    let (code, said) = swap("fixture-cycle-a").await;
-    assert!(code == 1 && said.contains("which no service"), "{said}");
-    let (code, said) = swap("fixture-neighbour").await;
-    assert_eq!(code, 0, "{said}");
+    let (code, output) = swap("fixture-cycle-a").await;
+    assert!(code == 1 && output.contains("which no service"), "{output}");
+    let (code, output) = swap("fixture-neighbour").await;
+    assert_eq!(code, 0, "{output}");
     cluster.terminate().await;
 }
 
@@ -160,70 +160,70 @@ async fn what_its_callers_cannot_call_changes_nothing_and_says_why() {
         ),
         (
             "fraud-detection-v4",
-            "orchestrator imports bookshop:shop/fraud-detection@0.1.check-card-fraud, which fraud-detection exports with another type; build both against the same interface: result, ok: the caller needs the field assessment, which the callee does not give; only a field of type option may be missing",
+            "orchestrator imports bookshop:shop/fraud-detection@0.1.check-card-fraud, which fraud-detection exports with an incompatible type; build both against the same interface: result, ok: the caller requires the field assessment, which the callee does not provide; only a field of type option may be missing",
         ),
     ];
     for (guest, expected) in refusals {
         let file = paths::guest(guest).display().to_string();
         for more in [&[] as &[&str], &["--dry-run"], &["--canary", "5%,100%"]] {
-            let (code, said) = command(
+            let (code, output) = command(
                 &cluster,
                 "beta",
                 &[&["swap", SERVICE, &file], more].concat(),
             )
             .await;
-            assert!(code == 1 && said.contains(expected), "{said}");
+            assert!(code == 1 && output.contains(expected), "{output}");
         }
     }
     let good = paths::guest("fraud-detection-v2");
     let file = good.display().to_string();
-    let (code, said) = command(&cluster, "beta", &["swap", SERVICE, &file, "--dry-run"]).await;
+    let (code, output) = command(&cluster, "beta", &["swap", SERVICE, &file, "--dry-run"]).await;
     assert!(
-        code == 0 && said.contains("can be done; nothing was changed"),
-        "{said}"
+        code == 0 && output.contains("is possible; nothing was changed"),
+        "{output}"
     );
     for host in HOSTS {
         assert_eq!(running(&cluster, host).await, before, "{host}");
     }
-    let (code, said) = command(&cluster, "gamma", &["versions", SERVICE]).await;
+    let (code, output) = command(&cluster, "gamma", &["versions", SERVICE]).await;
     // The command may first print that it is waiting for a leader.
-    let table = said.lines().filter(|line| !line.starts_with("waiting"));
-    assert!(code == 0 && table.count() == 2, "{said}");
+    let table = output.lines().filter(|line| !line.starts_with("waiting"));
+    assert!(code == 0 && table.count() == 2, "{output}");
 
     // A file that is not a component is never sent.
     let text = cluster.file.clone();
-    let (code, said) = swap(&cluster, "beta", &text).await;
+    let (code, output) = swap(&cluster, "beta", &text).await;
     assert!(
-        code == 1 && said.contains("is not a WebAssembly component"),
-        "{said}"
+        code == 1 && output.contains("is not a WebAssembly component"),
+        "{output}"
     );
-    let (code, said) = command(
+    let (code, output) = command(
         &cluster,
         "beta",
         &["swap", "fraud", &text.display().to_string()],
     )
     .await;
-    assert_ne!(code, 0, "{said}");
+    assert_ne!(code, 0, "{output}");
 
-    let (code, said) = command(&cluster, "gamma", &["rollback", SERVICE]).await;
+    let (code, output) = command(&cluster, "gamma", &["rollback", SERVICE]).await;
     assert!(
-        code == 1 && said.contains("had no other component"),
-        "{said}"
+        code == 1 && output.contains("has no other component"),
+        "{output}"
     );
-    let (code, said) = swap(&cluster, "alpha", &good).await;
-    assert_eq!(code, 0, "{said}");
+    let (code, output) = swap(&cluster, "alpha", &good).await;
+    assert_eq!(code, 0, "{output}");
     for host in HOSTS {
         assert_eq!(running(&cluster, host).await.0, digest(&good), "{host}");
     }
-    let (code, said) = command(&cluster, "beta", &["rollback", SERVICE]).await;
-    assert_eq!(code, 0, "{said}");
+    let (code, output) = command(&cluster, "beta", &["rollback", SERVICE]).await;
+    assert_eq!(code, 0, "{output}");
     assert_eq!(running(&cluster, "beta").await.0, before.0);
-    let (code, said) = command(&cluster, "beta", &["versions", SERVICE, "--json"]).await;
-    let versions: Value = serde_json::from_str(&said).expect("JSON");
+    let (code, output) = command(&cluster, "beta", &["versions", SERVICE, "--json"]).await;
+    let versions: Value = serde_json::from_str(&output).expect("JSON");
     let current = &versions[0];
     assert!(
         code == 0 && current["digest"] == before.0 && current["is_current"] == true,
-        "{said}"
+        "{output}"
     );
     visitors.until_answers(20).await;
     visitors.end().await;
@@ -242,8 +242,8 @@ async fn what_fails_more_than_before_is_withdrawn_by_itself() {
         customers.spawn(async move {
             let (mut approved, mut failed) = (0_u32, 0_u32);
             while !is_enough.load(Ordering::SeqCst) {
-                let said = visit(address, "POST", &good_order().to_string()).await;
-                match said
+                let output = visit(address, "POST", &good_order().to_string()).await;
+                match output
                     .expect("host should respond")
                     .starts_with("HTTP/1.1 200 ")
                 {
@@ -255,15 +255,18 @@ async fn what_fails_more_than_before_is_withdrawn_by_itself() {
         });
     }
     // This version traps on one order in five.
-    let (code, said) = swap(&cluster, "gamma", &paths::guest("fraud-detection-v3")).await;
-    assert_eq!(code, 1, "{said}");
-    assert!(said.contains("calls failed since the swap"), "{said}");
-    assert!(said.contains("fraud-detection: rolled back by "), "{said}");
+    let (code, output) = swap(&cluster, "gamma", &paths::guest("fraud-detection-v3")).await;
+    assert_eq!(code, 1, "{output}");
+    assert!(output.contains("calls failed since the swap"), "{output}");
+    assert!(
+        output.contains("fraud-detection: rolled back by "),
+        "{output}"
+    );
     for host in HOSTS {
         assert_eq!(running(&cluster, host).await.0, before, "{host}");
     }
-    let (_, said) = command(&cluster, "beta", &["versions", SERVICE]).await;
-    assert!(said.contains("calls failed since the swap"), "{said}");
+    let (_, output) = command(&cluster, "beta", &["versions", SERVICE]).await;
+    assert!(output.contains("calls failed since the swap"), "{output}");
     is_enough.store(true, Ordering::SeqCst);
     let (mut approved, mut failed) = (0, 0);
     while let Some(ended) = customers.join_next().await {

@@ -33,7 +33,7 @@ async fn keys_tokens_secrets_and_data_reach_no_component_and_no_archive() {
     let at = |path: &str| file.with_file_name(path);
     write(at("secrets/token"), "a secret of some length\n");
     let cluster = Cluster::spawn(&file, addresses, &[]);
-    cluster.until_said("the cluster's data folder").await;
+    cluster.until_said("the cluster's data directory").await;
     let token = at("data/alpha/admin-token");
     until("the host has a token", async || {
         token.exists().then_some(())
@@ -57,10 +57,10 @@ async fn keys_tokens_secrets_and_data_reach_no_component_and_no_archive() {
     write(at("secrets/database"), &address);
     fs::copy(&file, at("app/cluster.toml")).expect("copied");
     let (original, archive) = (fs::read_to_string(&file).expect("there"), at("out.tar"));
-    for (key, said) in [
-        ("files = \".\"", "data folder"),
+    for (key, reason) in [
+        ("files = \".\"", "data directory"),
         ("files = \"data/alpha\"", "the data of a host"),
-        ("files = \"link\"", "the cluster's keys"),
+        ("files = \"link\"", "the cluster's key directory"),
         ("files = \"secrets\"", "a secret"),
         ("files = \"linked\"", "a copy of a private key"),
         ("files = \"copied\"", "a copy of an admin token"),
@@ -80,7 +80,7 @@ async fn keys_tokens_secrets_and_data_reach_no_component_and_no_archive() {
         ] {
             let (code, output, errors) = run(command).await;
             assert_eq!(code, 1, "{key}: {output}{errors}");
-            assert_parts(&(output + &errors), &["would expose", said]);
+            assert_parts(&(output + &errors), &["would expose", reason]);
         }
     }
     assert!(!archive.exists());
@@ -139,9 +139,12 @@ async fn what_hosts_could_not_load_is_not_packed() {
     write(file.with_file_name("site/a"), &"x".repeat(5_000));
     symlink("a", file.with_file_name("site/b")).expect("linked");
     let archive = file.with_file_name("out.tar");
-    let (code, _, said) = run(&["pack", text(&file), "-o", text(&archive)]).await;
-    assert_eq!(code, 1, "{said}");
-    assert_parts(&said, &["becomes a copy", "raise limits.files"]);
+    let (code, _, printed) = run(&["pack", text(&file), "-o", text(&archive)]).await;
+    assert_eq!(code, 1, "{printed}");
+    assert_parts(
+        &printed,
+        &["each link in its files with a copy", "raise limits.files"],
+    );
 }
 
 #[tokio::test]

@@ -131,10 +131,10 @@ async fn a_busy_registry_is_retried_and_a_broken_one_is_named() {
         let down = (503, "retry-after: 3600\r\n".into(), Vec::new());
         asked.path.starts_with("/token").then_some(down)
     });
-    let parts = ["token service answers 503", "3600 s"];
+    let parts = ["token service responded with 503", "3600 s"];
     assert_parts(&registry.pull("1").await, &parts);
     registry.intercept(|asked| asked.path.contains("/store/").then(|| status(ENDLESS)));
-    assert_parts(&registry.pull("1").await, &["is damaged"]);
+    assert_parts(&registry.pull("1").await, &["is corrupt"]);
     registry.intercept(|asked| asked.path.contains("/manifests/").then(|| status(ENDLESS)));
     assert_parts(&registry.pull("1").await, &["too large"]);
 }

@@ -70,7 +70,7 @@ async fn a_swap_with_a_migration_fails_no_call_and_no_host_waits_in_vain() {
     tokio::join!(customer(0), customer(1), customer(2), swap);
     for host in HOSTS {
         let log = hosts.log(host);
-        assert!(!log.contains("does not wait any longer"), "{log}");
+        assert!(!log.contains("stopped waiting for"), "{log}");
         for number in 0..ACCOUNTS {
             // The previous version serves queries until the leader has migrated the slice.
             let migrations = until("the account is migrated", async || {

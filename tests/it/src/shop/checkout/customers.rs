@@ -88,7 +88,7 @@ async fn others_reach_neither_the_orders_nor_the_account_of_a_customer() {
         ("transaction", json!([[], [{ "get": "account/count" }], []])),
     ] {
         let seen = call(function, arguments).await;
-        assert!(seen.contains("only for services"), "{function}: {seen}");
+        assert!(seen.contains("private to services"), "{function}: {seen}");
     }
     cluster.terminate().await;
 }

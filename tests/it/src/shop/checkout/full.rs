@@ -96,15 +96,15 @@ async fn a_full_shop_charges_once_and_ships_what_it_has_charged() {
     std::fs::write(&lowered, text.replace("48KiB", "8KiB"))
         .expect("failed to write the cluster file");
     let lowered = lowered.display().to_string();
-    let (code, _, said) = run(&["apply", &lowered, "--dry-run", "--admin", &admin]).await;
-    let warnings: Vec<&str> = said
+    let (code, _, output) = run(&["apply", &lowered, "--dry-run", "--admin", &admin]).await;
+    let warnings: Vec<&str> = output
         .lines()
         .filter(|it| it.starts_with("warning: "))
         .collect();
-    assert_eq!((code, warnings.len()), (0, 1), "{said}");
+    assert_eq!((code, warnings.len()), (0, 1), "{output}");
     assert!(
         warnings[0].contains("orders stores") && warnings[0].contains("8KiB"),
-        "{said}"
+        "{output}"
     );
     hosts.stop_all().await;
 }
