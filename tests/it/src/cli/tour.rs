@@ -1,18 +1,23 @@
 //! Runs the manual's commands exactly as written, page by page, against one running bookshop.
 //!
-//! Each line of a `sh` block is executed, and its output must contain the text after `  # → `. A
-//! block marked with a language and a path, such as `rust components/examples/greeter/src/lib.rs`, must
-//! match that file. Other blocks are ignored.
+//! Each line of a `sh` block is executed. It must succeed, and its output must contain the text
+//! after `  # → `. With `  # eventually → ` it is repeated until it does, and with `  # fails → ` it
+//! must fail. `bookshop-host run` runs in the background until the end of the page.
+//!
+//! A block marked with a language and a path, such as `toml config/greeter.toml`, must match that
+//! file. Other blocks are ignored.
 //!
 //! Uses the ports of config/cluster.toml and config/greeter.toml, so it cannot run while another
 //! bookshop is up.
 
-use crate::support::cluster::until;
+mod tutorial;
+
+use crate::support::cluster::{PATIENCE, kill, until, until_within};
 use crate::support::paths;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
-use std::time::Duration;
-use tokio::process::Command;
+use std::process::{Output, Stdio};
+use std::time::{Duration, Instant};
+use tokio::process::{Child, Command};
 
 /// The pages with commands, in execution order.
 const PAGES: [&str; 9] = [
@@ -35,6 +40,15 @@ const NOT_TYPED: [&str; 2] = [
 
 /// The slowest commands build components, on a machine that is also running other builds.
 const COMMAND_MAX: Duration = Duration::from_secs(300);
+
+/// A first `run` may also install build tools.
+const START_MAX: Duration = Duration::from_secs(600);
+
+/// The pause between attempts of a command that succeeds eventually.
+const RETRY_EVERY: Duration = Duration::from_millis(250);
+
+/// The start of a command that runs until the reader presses Ctrl-C.
+const RUN: &str = "bookshop-host run ";
 
 /// A fenced code block.
 struct Block<'a> {
@@ -71,6 +85,117 @@ fn end_of(path: &Path) -> String {
     let text = std::fs::read_to_string(path).unwrap_or_default();
     let lines: Vec<&str> = text.lines().collect();
     lines[lines.len().saturating_sub(30)..].join("\n")
+}
+
+/// The outcome that a page promises for a command.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Outcome {
+    Succeeds,
+    SucceedsEventually,
+    Fails,
+}
+
+/// Splits a line into its command, its outcome and the text that its output must contain.
+fn parse(line: &str) -> (&str, Outcome, &str) {
+    for (separator, outcome) in [
+        ("  # → ", Outcome::Succeeds),
+        ("  # eventually → ", Outcome::SucceedsEventually),
+        ("  # fails → ", Outcome::Fails),
+    ] {
+        if let Some((command, expected)) = line.split_once(separator) {
+            return (command, outcome, expected);
+        }
+    }
+    (line, Outcome::Succeeds, "")
+}
+
+/// The reader's terminal, with the built binary on its `PATH`.
+struct Shell {
+    directory: PathBuf,
+    /// Replaces the CLI's default admin address.
+    admin: Option<String>,
+    /// The hosts' log. Its end is shown if a command fails.
+    log: PathBuf,
+}
+
+impl Shell {
+    fn command(&self, line: &str) -> Command {
+        let program = paths::program();
+        let programs = program.parent().expect("the binary is in a directory");
+        let path = std::env::var("PATH").expect("PATH should be set");
+        let mut command = Command::new("bash");
+        command
+            .args(["-c", line])
+            .current_dir(&self.directory)
+            .env("PATH", format!("{}:{path}", programs.display()))
+            .stdin(Stdio::null())
+            .kill_on_drop(true);
+        if let Some(admin) = &self.admin {
+            command.env("BOOKSHOP_ADMIN", admin);
+        }
+        command
+    }
+
+    async fn output(&self, line: &str) -> Output {
+        let mut command = self.command(line);
+        let output = tokio::time::timeout(COMMAND_MAX, command.output()).await;
+        let output = output.unwrap_or_else(|_| panic!("{line}\ntimed out"));
+        output.expect("failed to run bash")
+    }
+
+    /// Runs a line of `page`, and asserts that it has the outcome in its comment.
+    async fn check(&self, page: &str, line: &str) {
+        let (command, outcome, expected) = parse(line);
+        let started = Instant::now();
+        loop {
+            let output = self.output(command).await;
+            let printed =
+                String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
+            let should_succeed = outcome != Outcome::Fails;
+            if output.status.success() == should_succeed && printed.contains(expected) {
+                return;
+            }
+            assert!(
+                outcome == Outcome::SucceedsEventually && started.elapsed() < PATIENCE,
+                "{page}: {line}\n{}\n{printed}\n{}",
+                output.status,
+                end_of(&self.log)
+            );
+            tokio::time::sleep(RETRY_EVERY).await;
+        }
+    }
+
+    /// Starts a [`RUN`] command in the background, and waits until its cluster is up.
+    async fn start(&self, line: &str, log: &Path) -> Child {
+        let stdout = std::fs::File::create(log).expect("failed to create the log file");
+        let stderr = stdout
+            .try_clone()
+            .expect("failed to clone the log file handle");
+        let mut process = self
+            .command(&format!("exec {line}"))
+            .stdout(stdout)
+            .stderr(stderr)
+            .spawn()
+            .expect("failed to run bash");
+        until_within(START_MAX, &format!("`{line}` is up"), async || {
+            let status = process.try_wait().expect("failed to poll the process");
+            assert!(status.is_none(), "{line} exited\n{}", end_of(log));
+            let printed = std::fs::read_to_string(log).unwrap_or_default();
+            printed.contains(" is up: ").then_some(())
+        })
+        .await;
+        process
+    }
+}
+
+/// Stops a [`RUN`] command as Ctrl-C does, and asserts that it exits cleanly.
+async fn stop(mut process: Child) {
+    kill(process.id().expect("the process should be running"), "TERM").await;
+    let status = process
+        .wait()
+        .await
+        .expect("failed to wait for the process");
+    assert!(status.success(), "{status}");
 }
 
 /// Moves this working copy's bookshop data aside during the tour, so that the tour starts empty.
@@ -127,6 +252,9 @@ fn every_page_with_commands_is_typed() {
             .expect("failed to read the directory entry")
             .file_name();
         let page = format!("docs/{}", name.display());
+        if !page.ends_with(".md") || page == tutorial::PAGE {
+            continue;
+        }
         let has_commands = blocks(&read(&page)).iter().any(|block| block.mark == "sh");
         assert!(!has_commands || PAGES.contains(&page.as_str()), "{page}");
     }
@@ -136,38 +264,16 @@ fn every_page_with_commands_is_typed() {
 async fn every_command_of_the_manual_does_what_it_says() {
     let root = paths::repository();
     let _aside = Aside::put(root.join("target/bookshop"));
-    let path = format!(
-        "{}:{}",
-        paths::target().join("release").display(),
-        std::env::var("PATH").expect("PATH should be set")
-    );
-    // The end of the hosts' log is shown if a command fails.
-    let log = paths::target().join("tour.log");
-    let stdout = std::fs::File::create(&log).expect("failed to create the log file");
-    let stderr = stdout
-        .try_clone()
-        .expect("failed to clone the log file handle");
-    let mut host = Command::new(paths::program())
-        .args(["run", "config/cluster.toml"])
-        .current_dir(&root)
-        .stdin(Stdio::null())
-        .stdout(stdout)
-        .stderr(stderr)
-        .kill_on_drop(true)
-        .spawn()
-        .expect("failed to run the binary");
-    let shell = async |command: &str| {
-        let output = Command::new("bash")
-            .args(["-c", command])
-            .current_dir(&root)
-            .env("PATH", &path)
-            .output();
-        let output = tokio::time::timeout(COMMAND_MAX, output).await;
-        let output = output.unwrap_or_else(|_| panic!("{command}\ntimed out"));
-        output.expect("failed to run bash")
+    let shell = Shell {
+        directory: root,
+        admin: None,
+        log: paths::target().join("tour.log"),
     };
+    let bookshop = shell
+        .start("bookshop-host run config/cluster.toml", &shell.log)
+        .await;
     until("the bookshop is up", async || {
-        shell("curl -sf localhost:8080/checkout -d @config/order.json localhost:8081/checkout localhost:8082/checkout")
+        shell.output("curl -sf localhost:8080/checkout -d @config/order.json localhost:8081/checkout localhost:8082/checkout")
             .await
             .status
             .success()
@@ -182,17 +288,19 @@ async fn every_command_of_the_manual_does_what_it_says() {
             .filter(|block| block.mark == "sh")
             .flat_map(|block| block.lines)
             .filter(|line| !line.is_empty() && !NOT_TYPED.contains(line));
+        let mut applications = Vec::new();
         for line in commands {
-            let (command, expected) = line.split_once("  # → ").unwrap_or((line, ""));
-            let command = command.replace("target/wasm32-wasip2", &built);
-            let output = shell(&command).await;
-            let said =
-                String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
-            let shown = || format!("{page}: {command}\n{said}\n{}", end_of(&log));
-            assert!(output.status.success(), "{}\n{}", output.status, shown());
-            assert!(said.contains(expected), "no {expected:?} in {}", shown());
+            let line = line.replace("target/wasm32-wasip2", &built);
+            if line.starts_with(RUN) {
+                let log = paths::target().join(format!("tour-{}.log", applications.len()));
+                applications.push(shell.start(&line, &log).await);
+            } else {
+                shell.check(page, &line).await;
+            }
+        }
+        for application in applications {
+            stop(application).await;
         }
     }
-    crate::support::cluster::kill(host.id().expect("it runs"), "TERM").await;
-    assert!(host.wait().await.expect("it ends").success());
+    stop(bookshop).await;
 }
