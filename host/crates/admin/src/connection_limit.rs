@@ -1,9 +1,8 @@
 //! Connection limits of the admin interface: one pool for authenticated clients, and another with a
 //! per-address limit for unauthenticated ones.
 
-use std::collections::BTreeMap;
+use bookshop_listener::slots::{Slot, Slots};
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, PoisonError};
 
 /// Maximum number of authenticated connections, sized for a few people and scripts. A browser
 /// opening the console briefly uses six, then one.
@@ -17,41 +16,27 @@ const STRANGERS_EACH_MAX: usize = 16;
 
 /// Tracks the connection slots in use.
 #[derive(Default)]
-pub(crate) struct AdminSlots(Mutex<SlotCounts>);
-
-#[derive(Default)]
-struct SlotCounts {
-    operators: usize,
-    strangers: BTreeMap<IpAddr, usize>,
-}
+pub(crate) struct AdminSlots(Slots<Pool>);
 
 /// One connection's slot, released on drop.
-pub(crate) struct AdminSlot {
-    seats: Arc<AdminSlots>,
-    /// The client's address while it is unauthenticated.
-    stranger: Option<IpAddr>,
+pub(crate) struct AdminSlot(Slot<Pool>);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Pool {
+    Operator,
+    /// An unauthenticated client at this address.
+    Stranger(IpAddr),
 }
 
 impl AdminSlots {
     /// Reserves a slot for a connection from this address. Returns `None` if the connection must be
     /// closed.
     #[must_use]
-    pub(crate) fn enter(self: &Arc<Self>, from: IpAddr, is_known: bool) -> Option<AdminSlot> {
-        let mut taken = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if is_known {
-            taken.operators = Some(taken.operators + 1).filter(|it| *it <= OPERATORS_MAX)?;
-        } else {
-            let all: usize = taken.strangers.values().sum();
-            let own = taken.strangers.get(&from).copied().unwrap_or(0);
-            if all == STRANGERS_MAX || own == STRANGERS_EACH_MAX {
-                return None;
-            }
-            taken.strangers.insert(from, own + 1);
+    pub(crate) fn enter(&self, from: IpAddr, is_known: bool) -> Option<AdminSlot> {
+        match is_known {
+            true => admit(&self.0, Pool::Operator),
+            false => admit(&self.0, Pool::Stranger(from)),
         }
-        Some(AdminSlot {
-            seats: Arc::clone(self),
-            stranger: (!is_known).then_some(from),
-        })
     }
 }
 
@@ -60,27 +45,24 @@ impl AdminSlot {
     /// full.
     #[must_use]
     pub(crate) fn known(self) -> Option<Self> {
-        match self.stranger {
-            Some(from) => self.seats.enter(from, true),
-            None => Some(self),
+        match self.0.state() {
+            Pool::Stranger(_) => admit(self.0.slots(), Pool::Operator),
+            Pool::Operator => Some(self),
         }
     }
 }
 
-impl Drop for AdminSlot {
-    fn drop(&mut self) {
-        let mut taken = self.seats.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let Some(from) = self.stranger else {
-            taken.operators -= 1;
-            return;
-        };
-        if let Some(own) = taken.strangers.get_mut(&from) {
-            *own -= 1;
-            if *own == 0 {
-                taken.strangers.remove(&from);
-            }
+fn admit(slots: &Slots<Pool>, pool: Pool) -> Option<AdminSlot> {
+    let slots = slots.lock();
+    let same = slots.count(|other| *other == pool);
+    let has_room = match pool {
+        Pool::Operator => same < OPERATORS_MAX,
+        Pool::Stranger(_) => {
+            same < STRANGERS_EACH_MAX
+                && slots.count(|other| *other != Pool::Operator) < STRANGERS_MAX
         }
-    }
+    };
+    has_room.then(|| AdminSlot(slots.take(pool)))
 }
 
 #[cfg(test)]
@@ -89,7 +71,7 @@ mod tests {
 
     #[test]
     fn a_crowd_of_strangers_takes_its_own_room_only() {
-        let seats: Arc<AdminSlots> = Arc::default();
+        let seats = AdminSlots::default();
         let from = |number: u8| IpAddr::from([10, 0, 0, number]);
         let enter = |number: u8, is_known: bool, count: usize| -> Vec<AdminSlot> {
             let entered = (0..count).map(|_| seats.enter(from(number), is_known));

@@ -17,12 +17,11 @@ use crate::health::Probe;
 use crate::routes::{self, Route};
 use crate::{Admin, AdminError, console, metrics, requests};
 use bookshop_certificates as certificates;
-use bookshop_ingress::accept_loop::AcceptLoop;
-use bookshop_ingress::first_request::FirstRequest;
 use bookshop_ingress::origin::{self, OriginError};
-use bookshop_os::clock::timeout;
+use bookshop_listener::shutdown::serve_until;
+use bookshop_listener::tls::MaybeTls;
+use bookshop_listener::{Connections, FirstRequest, Listener};
 use bookshop_os::network::{TcpListener, TcpStream};
-use bookshop_os::task::{self, Task};
 use bookshop_telemetry::exposition;
 use bookshop_types::error_chain::chain;
 use bytes::Bytes;
@@ -36,9 +35,7 @@ use serde_json::{Value, json};
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::watch;
-use tokio_rustls::TlsAcceptor;
 
 mod monitoring;
 
@@ -61,23 +58,18 @@ struct ConnectionAuth {
 
 /// Serves the admin interface until `stopped`, then finishes the requests in flight.
 pub async fn serve(admin: Arc<Admin>, listener: TcpListener, mut stopped: watch::Receiver<bool>) {
-    let mut open: Vec<Task<()>> = Vec::new();
-    let seats: Arc<AdminSlots> = Arc::default();
+    let mut open = Connections::default();
+    let seats = AdminSlots::default();
     let own = admin.config.host(admin.host.as_str());
     let is_remote = own.is_some_and(|own| !own.admin.ip().is_loopback());
-    let mut accepting = AcceptLoop::new(listener, admin.os.clone(), admin.log.clone());
+    let mut listener = Listener::new(listener, admin.os.clone(), admin.log.clone());
     let _console = console::start(&admin);
     let _monitoring = monitoring::start(&admin);
-    loop {
-        let stream = tokio::select! {
-            biased;
-            _ = stopped.wait_for(|stop| *stop) => break,
-            stream = accepting.next() => stream,
-        };
+    while let Some(stream) = listener.next_until(&mut stopped).await {
         // A burst of connections delays other clients briefly but does not take their slots.
         let mut streams = vec![stream];
         while streams.len() < TOGETHER_MAX
-            && let Some(stream) = accepting.waiting().await
+            && let Some(stream) = listener.waiting().await
         {
             streams.push(stream);
         }
@@ -88,58 +80,40 @@ pub async fn serve(admin: Arc<Admin>, listener: TcpListener, mut stopped: watch:
             .unzip();
         let from: Vec<_> = ends.iter().map(|(theirs, _)| theirs.ip()).collect();
         let known = admin.door.know(ends, &admin.os).await;
-        open.retain(|task| !task.is_finished());
         for ((stream, from), known) in streams.into_iter().zip(from).zip(known) {
             // Without a slot, the connection is closed immediately. An operator sees the failure
             // and can retry.
             if let Some(seat) = seats.enter(from, known.is_some()) {
                 let (admin, stopped) = (Arc::clone(&admin), stopped.clone());
-                open.push(match is_remote {
-                    true => task::spawn(secured(admin, stream, known, seat, stopped)),
-                    false => task::spawn(plain(admin, stream, known, seat, stopped)),
-                });
+                open.spawn(authenticate(admin, stream, is_remote, known, seat, stopped));
             }
         }
     }
-    for task in open {
-        // Ignore panics: the connection is closed either way.
-        let _ = task.await;
-    }
+    open.drain().await;
 }
 
-async fn plain(
+/// Completes a connection's authentication, then serves it. A port that other machines can reach
+/// uses TLS, where a client certificate identifies the client.
+async fn authenticate(
     admin: Arc<Admin>,
     stream: TcpStream,
-    known: Option<Principal>,
-    _seat: AdminSlot,
-    stopped: watch::Receiver<bool>,
-) {
-    let coming = ConnectionAuth {
-        known,
-        is_secured: false,
-    };
-    connection(admin, stream, coming, stopped).await;
-}
-
-/// Serves a TLS connection, which may be remote. A client certificate identifies the client.
-async fn secured(
-    admin: Arc<Admin>,
-    stream: TcpStream,
+    is_remote: bool,
     known: Option<Principal>,
     mut seat: AdminSlot,
     stopped: watch::Receiver<bool>,
 ) {
-    let Some(credentials) = &admin.credentials else {
-        return;
+    let config = match (is_remote, &admin.credentials) {
+        (false, _) => None,
+        (true, Some(credentials)) => Some(credentials.admin_server()),
+        (true, None) => return,
     };
-    let shake = TlsAcceptor::from(credentials.admin_server()).accept(stream);
-    let shaken = timeout(admin.os.clock.as_ref(), STRANGERS_HEADER_TIMEOUT, shake).await;
+    let clock = admin.os.clock.as_ref();
     // The TLS library reports the handshake failure to the client.
-    let Ok(Ok(stream)) = shaken else {
+    let Ok(stream) = MaybeTls::accept(stream, config, clock, STRANGERS_HEADER_TIMEOUT).await else {
         return;
     };
-    let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
-    let who = certificates::identity(chain).ok();
+    let chain = stream.session().and_then(|it| it.peer_certificates());
+    let who = chain.and_then(|chain| certificates::identity(chain).ok());
     let certified = who.and_then(|who| admin.door.certified(&who));
     if certified.is_some() {
         match seat.known() {
@@ -149,20 +123,18 @@ async fn secured(
     }
     let coming = ConnectionAuth {
         known: certified.or(known),
-        is_secured: true,
+        is_secured: stream.session().is_some(),
     };
     connection(Arc::clone(&admin), stream, coming, stopped).await;
     drop(seat);
 }
 
-async fn connection<S>(
+async fn connection(
     admin: Arc<Admin>,
-    stream: S,
+    stream: MaybeTls<TcpStream>,
     coming: ConnectionAuth,
     mut stopped: watch::Receiver<bool>,
-) where
-    S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
-{
+) {
     let (arrival, clock) = (FirstRequest::default(), Arc::clone(&admin.os.clock));
     let arriving = arrival.clone();
     let until = stopped.clone();
@@ -181,13 +153,9 @@ async fn connection<S>(
         .header_read_timeout(header_timeout);
     let connection = builder.serve_connection(TokioIo::new(stream), service);
     tokio::pin!(connection);
+    let close = arrival.may_end(&mut stopped, clock.as_ref());
     // If the client disconnects mid-request, there is nowhere to report the error.
-    tokio::select! {
-        biased;
-        _ = &mut connection => return,
-        () = arrival.may_end(&mut stopped, clock.as_ref()) => connection.as_mut().graceful_shutdown(),
-    }
-    let _ = connection.await;
+    let _ = serve_until(connection, close, |it| it.graceful_shutdown()).await;
 }
 
 async fn answer(

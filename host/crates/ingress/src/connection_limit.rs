@@ -4,12 +4,12 @@
 //! At the limit, a new connection evicts the longest-idle ones. Each connection reports through its
 //! [`ConnectionSlot`] whether it is idle.
 
+use bookshop_listener::slots::{Slot, Slots};
 use bookshop_os::Clock;
 use bookshop_os::clock::timeout;
-use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
-use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// How long a new connection waits for an evicted one to close. Closing takes one turn of its
 /// thread, so a longer wait means that none can be evicted.
@@ -21,53 +21,40 @@ const LEAVING_SHARE: usize = 64;
 /// All client connections.
 pub struct ConnectionLimiter {
     room: Arc<Semaphore>,
-    seats: Mutex<SlotTable>,
-}
-
-#[derive(Default)]
-struct SlotTable {
-    next: u64,
-    taken: BTreeMap<u64, Arc<SlotState>>,
+    slots: Slots<IdleSince>,
 }
 
 /// One connection's slot, held until dropped.
 pub struct ConnectionSlot {
-    crowd: Arc<ConnectionLimiter>,
-    number: u64,
-    place: Arc<SlotState>,
+    slot: Slot<IdleSince>,
     _room: OwnedSemaphorePermit,
 }
 
-struct SlotState {
-    /// When the connection became idle, or `None` while a request is being handled.
-    idle_since: Mutex<Option<Duration>>,
-    asked_to_leave: Notify,
-}
+/// When the connection became idle, or `None` while a request is being handled.
+struct IdleSince(Mutex<Option<Duration>>);
 
-impl SlotState {
-    fn idle_since(&self) -> Option<Duration> {
+impl IdleSince {
+    fn get(&self) -> Option<Duration> {
         *self.lock()
     }
 
     fn lock(&self) -> MutexGuard<'_, Option<Duration>> {
-        self.idle_since
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl ConnectionLimiter {
     /// Creates a limit of `max` connections.
     #[must_use]
-    pub fn new(max: usize) -> Arc<Self> {
-        Arc::new(Self {
+    pub fn new(max: usize) -> Self {
+        Self {
             room: Arc::new(Semaphore::new(max.min(Semaphore::MAX_PERMITS))),
-            seats: Mutex::default(),
-        })
+            slots: Slots::default(),
+        }
     }
 
     /// Acquires a slot for a new connection. Returns `None` if all connections are busy.
-    pub async fn enter(self: &Arc<Self>, clock: &dyn Clock) -> Option<ConnectionSlot> {
+    pub async fn enter(&self, clock: &dyn Clock) -> Option<ConnectionSlot> {
         let room = match Arc::clone(&self.room).try_acquire_owned() {
             Ok(room) => room,
             Err(_full) => {
@@ -76,67 +63,45 @@ impl ConnectionLimiter {
                 timeout(clock, LEAVE_WITHIN, room).await.ok()?.ok()?
             }
         };
-        let place = Arc::new(SlotState {
-            idle_since: Mutex::new(Some(clock.monotonic())),
-            asked_to_leave: Notify::new(),
-        });
-        let mut seats = self.lock();
-        seats.next += 1;
-        let number = seats.next;
-        seats.taken.insert(number, Arc::clone(&place));
-        drop(seats);
-        Some(ConnectionSlot {
-            crowd: Arc::clone(self),
-            number,
-            place,
-            _room: room,
-        })
+        let idle_since = IdleSince(Mutex::new(Some(clock.monotonic())));
+        let slot = self.slots.lock().take(idle_since);
+        Some(ConnectionSlot { slot, _room: room })
     }
 
     fn ask_to_leave(&self) {
-        let seats = self.lock();
-        let places = seats.taken.values();
-        let mut idle: Vec<_> = places
-            .filter_map(|place| Some((place.idle_since()?, place)))
+        let slots = self.slots.lock();
+        let mut idle: Vec<_> = slots
+            .occupants()
+            .filter_map(|occupant| Some((occupant.state.get()?, occupant)))
             .collect();
         idle.sort_by_key(|(since, _)| *since);
         let leaving = 1 + idle.len() / LEAVING_SHARE;
-        for (_, place) in idle.into_iter().take(leaving) {
-            place.asked_to_leave.notify_one();
+        for (_, occupant) in idle.into_iter().take(leaving) {
+            occupant.request_close();
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, SlotTable> {
-        self.seats.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl ConnectionSlot {
     /// Marks the connection as busy with a request.
     pub fn works(&self) {
-        *self.place.lock() = None;
+        *self.slot.state().lock() = None;
     }
 
     /// Marks the connection as idle since `now`.
     pub fn waits(&self, now: Duration) {
-        *self.place.lock() = Some(now);
+        *self.slot.state().lock() = Some(now);
     }
 
     /// Resolves when the connection is evicted, which happens only while it is idle.
     pub(crate) async fn has_to_leave(&self) {
         loop {
-            self.place.asked_to_leave.notified().await;
+            self.slot.close_requested().await;
             // A request may have arrived at the same moment.
-            if self.place.idle_since().is_some() {
+            if self.slot.state().get().is_some() {
                 return;
             }
         }
-    }
-}
-
-impl Drop for ConnectionSlot {
-    fn drop(&mut self) {
-        self.crowd.lock().taken.remove(&self.number);
     }
 }
 

@@ -7,12 +7,12 @@
 //! target is validated and, unless the body is large, the whole request has arrived.
 
 use crate::connection_limit::ConnectionSlot;
-use crate::first_request::FirstRequest;
 use bookshop_call::dispatch::{CallLocality, Dispatch, Invocation, ServiceId};
 use bookshop_call::envelope::Envelope;
 use bookshop_config::Limits;
+use bookshop_listener::FirstRequest;
+use bookshop_listener::shutdown::serve_until;
 use bookshop_os::Os;
-use bookshop_os::network::TcpStream;
 use bookshop_runtime::linker::HTTP_INTERFACE;
 use bookshop_types::interface::FunctionName;
 use bookshop_values::payload::{Body, Payload};
@@ -29,6 +29,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 use stream::{ConnectionState, Stream};
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::watch;
 use uploads::Uploads;
 
@@ -227,17 +228,17 @@ impl HttpFrontend {
     }
 }
 
-/// Serves one connection until it closes or is evicted, or until `stop` becomes true and its
-/// current request has completed.
-pub async fn connection(
+/// Serves one connection from `address` until it closes or is evicted, or until `stop` becomes true
+/// and its current request has completed.
+pub async fn connection<S>(
     front: Arc<HttpFrontend>,
-    stream: TcpStream,
+    stream: S,
+    address: IpAddr,
     seat: ConnectionSlot,
     mut stop: watch::Receiver<bool>,
-) {
-    let Ok(address) = stream.peer_addr() else {
-        return;
-    };
+) where
+    S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
+{
     let (seat, clock) = (Arc::new(seat), Arc::clone(&front.options.os.clock));
     let (arrival, course) = (
         FirstRequest::default(),
@@ -246,7 +247,7 @@ pub async fn connection(
     let idle_timeout = front.options.idle_timeout;
     let stream = Stream::new(stream, Arc::clone(&clock), course.clone(), idle_timeout);
     let visitor = Arc::new(ClientConnection {
-        address: address.ip(),
+        address,
         course,
         seat: Arc::clone(&seat),
         stopped: stop.clone(),
@@ -278,17 +279,12 @@ pub async fn connection(
         .max_buf_size(HEADER_BYTES_MAX);
     let connection = builder.serve_connection(TokioIo::new(stream), service);
     tokio::pin!(connection);
+    let close = arrival.may_end(&mut stop, clock.as_ref());
     tokio::select! {
         biased;
         // An error here means that the client disconnected or used another protocol, so it cannot
         // be reported to the client.
-        _ = &mut connection => return,
-        () = seat.has_to_leave() => return,
-        () = arrival.may_end(&mut stop, clock.as_ref()) => connection.as_mut().graceful_shutdown(),
-    }
-    tokio::select! {
-        biased;
-        _ = connection => {}
+        _ = serve_until(connection, close, |it| it.graceful_shutdown()) => {}
         () = seat.has_to_leave() => {}
     }
 }

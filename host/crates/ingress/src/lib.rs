@@ -7,9 +7,7 @@
 
 #![warn(unreachable_pub)]
 
-pub mod accept_loop;
 pub mod api;
 pub mod connection_limit;
-pub mod first_request;
 pub mod http;
 pub mod origin;

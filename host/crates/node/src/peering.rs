@@ -7,11 +7,10 @@
 
 use crate::serving::{HandoffSenders, ListenerKind, hand_over};
 use bookshop_certificates::{self as certificates, Purpose};
-use bookshop_ingress::accept_loop::AcceptLoop;
+use bookshop_listener::{Connections, Listener};
 use bookshop_os::Os;
 use bookshop_os::clock::{sleep, timeout};
 use bookshop_os::network::{AcceptedStream, TcpListener, TcpStream};
-use bookshop_os::task::{self, Task};
 use bookshop_telemetry::Log;
 use bookshop_transport::handshake_slots::CROWDED;
 use bookshop_transport::incoming::Incoming;
@@ -21,7 +20,7 @@ use tokio::sync::{mpsc, watch};
 
 /// Limit for probe connections (one per host) plus connections whose purpose is not known yet. It
 /// is twice the separate limit for the latter
-/// ([`Greetings`](bookshop_transport::handshake_slots::HandshakeSlots)).
+/// ([`HandshakeSlots`](bookshop_transport::handshake_slots::HandshakeSlots)).
 const CONNECTIONS_MAX: usize = 2048;
 /// A peer's first message arrives immediately. A silent connection goes to the serving threads,
 /// which time out its handshake.
@@ -44,17 +43,11 @@ pub(crate) async fn accept(
     log: Log,
 ) {
     let handovers = Arc::new(handovers);
-    let mut open: Vec<Task<()>> = Vec::new();
+    let mut open = Connections::default();
     let mut turn = 0;
-    let mut accepting = AcceptLoop::new(listener, os.clone(), log);
-    loop {
-        let stream = tokio::select! {
-            biased;
-            _ = stopped.wait_for(|stop| *stop) => break,
-            stream = accepting.next() => stream,
-        };
-        open.retain(|task| !task.is_finished());
-        if open.len() >= CONNECTIONS_MAX {
+    let mut listener = Listener::new(listener, os.clone(), log);
+    while let Some(stream) = listener.next_until(&mut stopped).await {
+        if !open.has_room(CONNECTIONS_MAX) {
             continue;
         }
         let Ok(address) = stream.peer_addr() else {
@@ -65,7 +58,7 @@ pub(crate) async fn accept(
         let mut greeting = control.greetings.enter(address.ip(), is_of_host);
         let (handovers, control) = (Arc::clone(&handovers), Arc::clone(&control));
         let (replicas, stopped, os) = (replicas.clone(), stopped.clone(), os.clone());
-        open.push(task::spawn(async move {
+        open.spawn(async move {
             let purpose = tokio::select! {
                 biased;
                 purpose = timeout(os.clock.as_ref(), HELLO_TIMEOUT, purpose(&stream, &os)) => purpose,
@@ -85,12 +78,9 @@ pub(crate) async fn accept(
                     }
                 }
             }
-        }));
+        });
     }
-    for task in open {
-        // A connection task that panicked is closed like any other.
-        let _ = task.await;
-    }
+    open.drain().await;
 }
 
 /// Reads a connection's purpose from the first message of its handshake. Waits if the message is

@@ -2,14 +2,15 @@
 //! never leaves its thread.
 
 use bookshop_certificates::{self as certificates, Credentials};
-use bookshop_ingress::accept_loop::AcceptLoop;
 use bookshop_ingress::api::{self, Api, Caller};
 use bookshop_ingress::connection_limit::{ConnectionLimiter, ConnectionSlot};
 use bookshop_ingress::http::{HttpFrontend, refusal};
+use bookshop_listener::shutdown::{on_stop_or_change, serve_until};
+use bookshop_listener::{Connections, Listener};
 use bookshop_os::Os;
 use bookshop_os::clock::sleep;
 use bookshop_os::network::{AcceptedStream, TcpListener, TcpStream};
-use bookshop_os::task::{self, Task};
+use bookshop_os::task;
 use bookshop_telemetry::Log;
 use bookshop_transport::Refusals;
 use bookshop_transport::incoming::Incoming;
@@ -95,29 +96,19 @@ async fn serve(
     mut connections: mpsc::Receiver<ConnectionHandoff>,
     stop: watch::Receiver<bool>,
 ) {
-    let mut open: Vec<Task<()>> = Vec::new();
-    // Sweep finished connections whenever the list has doubled, which is amortized constant time
-    // per connection.
-    let mut sweep_at = 64;
+    let mut open = Connections::default();
     while let Some(handover) = connections.recv().await {
-        if open.len() >= sweep_at {
-            open.retain(|task| !task.is_finished());
-            sweep_at = (open.len() * 2).clamp(64, CONNECTIONS_MAX);
-        }
         // The conversion only fails when the process has no file descriptors left; the client sees
         // a closed connection.
-        if open.len() < CONNECTIONS_MAX
+        if open.has_room(CONNECTIONS_MAX)
             && let Ok(stream) = TcpStream::from_std(handover.stream)
         {
             let ConnectionHandoff { entrance, seat, .. } = handover;
             let connection = Arc::clone(&doors).connection(entrance, stream, seat, stop.clone());
-            open.push(task::spawn(connection));
+            open.spawn(connection);
         }
     }
-    for task in open {
-        // A connection task that panicked is closed like any other.
-        let _ = task.await;
-    }
+    open.drain().await;
     // Calls can keep running after their response, without a connection. Wait for them, because
     // they would end with this thread's runtime.
     while doors.incoming.services.calls_under_way() > 0 {
@@ -135,9 +126,9 @@ impl ThreadHandlers {
     ) {
         match entrance {
             ListenerKind::Http => {
-                if let Some(seat) = seat {
+                if let (Some(seat), Ok(from)) = (seat, stream.peer_addr()) {
                     let front = Arc::clone(&self.front);
-                    bookshop_ingress::http::connection(front, stream, seat, stop).await;
+                    bookshop_ingress::http::connection(front, stream, from.ip(), seat, stop).await;
                 }
             }
             ListenerKind::Peer => Arc::clone(&self.incoming).connection(stream, stop).await,
@@ -163,20 +154,11 @@ impl ThreadHandlers {
         let (end, ended) = watch::channel(false);
         let served = api::server::secured(Arc::clone(&self.api), stream, config, name, ended);
         tokio::pin!(served);
-        let result = tokio::select! {
-            biased;
-            result = &mut served => result,
-            () = async {
-                tokio::select! {
-                    _ = stop.wait_for(|stop| *stop) => {}
-                    _ = changes.changed() => {}
-                }
-            } => {
-                let _ = end.send(true);
-                served.await
-            }
-        };
-        if let Err(error) = result {
+        let close = on_stop_or_change(&mut stop, &mut changes);
+        let result = serve_until(served, close, |_| {
+            end.send_replace(true);
+        });
+        if let Some(Err(error)) = result.await {
             let reason = certificates::explain(&error);
             self.refusals
                 .report(&self.os, address, "client of the api", &reason);
@@ -190,7 +172,7 @@ pub(crate) async fn accept(
     entrance: ListenerKind,
     (listener, address): (TcpListener, std::net::SocketAddr),
     handovers: HandoffSenders,
-    crowd: Arc<ConnectionLimiter>,
+    crowd: ConnectionLimiter,
     mut stopped: watch::Receiver<bool>,
     os: Os,
     log: Log,
@@ -204,13 +186,8 @@ pub(crate) async fn accept(
         let to = stream.local_addr().map(|to| to.ip().to_canonical());
         to.is_ok_and(|to| to == address.ip().to_canonical())
     };
-    let mut accepting = AcceptLoop::new(listener, os.clone(), log);
-    loop {
-        let stream = tokio::select! {
-            biased;
-            _ = stopped.wait_for(|stop| *stop) => return,
-            stream = accepting.next() => stream,
-        };
+    let mut listener = Listener::new(listener, os.clone(), log);
+    while let Some(stream) = listener.next_until(&mut stopped).await {
         if is_wider && !is_allowed(&stream) {
             continue;
         }

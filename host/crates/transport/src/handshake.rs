@@ -2,11 +2,10 @@
 
 use crate::peers::Peers;
 use bookshop_certificates::{self as certificates, Credentials, Role};
+use bookshop_listener::tls::{self, HandshakeError};
 use bookshop_os::Os;
-use bookshop_os::clock::timeout;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
 /// The time that a peer has to complete the handshake.
@@ -23,21 +22,15 @@ pub(crate) async fn shake_hands<S: AsyncRead + AsyncWrite + Unpin>(
     credentials: &Credentials,
     os: &Os,
 ) -> Result<(TlsStream<S>, usize), String> {
-    let acceptor = TlsAcceptor::from(credentials.server());
-    let accepted = timeout(
-        os.clock.as_ref(),
-        HANDSHAKE_TIMEOUT,
-        acceptor.accept(stream),
-    );
-    let tls = accepted
-        .await
-        .map_err(|_| {
-            format!(
-                "it did not finish its handshake within {} s",
-                HANDSHAKE_TIMEOUT.as_secs()
-            )
-        })?
-        .map_err(|error| certificates::explain(&error))?;
+    let config = credentials.server();
+    let shaken = tls::handshake(stream, config, os.clock.as_ref(), HANDSHAKE_TIMEOUT).await;
+    let tls = shaken.map_err(|error| match error {
+        HandshakeError::TimedOut => format!(
+            "it did not finish its handshake within {} s",
+            HANDSHAKE_TIMEOUT.as_secs()
+        ),
+        HandshakeError::Failed(error) => certificates::explain(&error),
+    })?;
     let (_, session) = tls.get_ref();
     let identity = certificates::identity(session.peer_certificates().unwrap_or_default())
         .map_err(|error| error.to_string())?;

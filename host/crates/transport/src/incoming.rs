@@ -23,6 +23,7 @@ use bookshop_call::dispatch::{CallLocality, Dispatch, Invocation};
 use bookshop_call::envelope::Envelope;
 use bookshop_call::signature::CALL_PATH;
 use bookshop_certificates::Credentials;
+use bookshop_listener::shutdown::{Close, on_stop_or_change, serve_until};
 use bookshop_os::Os;
 use bookshop_os::clock::{Elapsed, sleep, timeout, timeout_at};
 use bookshop_os::executor::Tasks;
@@ -152,19 +153,20 @@ impl Incoming {
                 std::future::pending().await
             }
         };
-        // Errors here mean that the peer disconnected, and the peer knows the reason.
-        tokio::select! {
-            biased;
-            _ = &mut connection => return,
-            () = silence => {
-                let seconds = FIRST_MESSAGE_TIMEOUT.as_secs();
-                let reason = format!("it sent nothing within {seconds} s after its handshake");
-                return self.refusals.report(&self.os, address, "peer", &reason);
+        let close = async {
+            tokio::select! {
+                biased;
+                () = silence => {
+                    let seconds = FIRST_MESSAGE_TIMEOUT.as_secs();
+                    let reason = format!("it sent nothing within {seconds} s after its handshake");
+                    self.refusals.report(&self.os, address, "peer", &reason);
+                    Close::Immediately
+                }
+                close = on_stop_or_change(&mut stop, &mut changes) => close,
             }
-            _ = stop.wait_for(|stop| *stop) => connection.as_mut().graceful_shutdown(),
-            _ = changes.changed() => connection.as_mut().graceful_shutdown(),
-        }
-        let _ = connection.await;
+        };
+        // Errors here mean that the peer disconnected, and the peer knows the reason.
+        let _ = serve_until(connection, close, |it| it.graceful_shutdown()).await;
     }
 
     async fn answer(

@@ -8,7 +8,7 @@ use super::{STRANGERS_HEADER_TIMEOUT, ServerResponse, text};
 use crate::connection_limit::{AdminSlot, AdminSlots};
 use crate::health::Probe;
 use crate::{Admin, metrics};
-use bookshop_ingress::accept_loop::AcceptLoop;
+use bookshop_listener::{Connections, Listener};
 use bookshop_os::clock::timeout;
 use bookshop_os::network::TcpStream;
 use bookshop_os::process;
@@ -37,8 +37,8 @@ pub(super) fn start(admin: &Arc<Admin>) -> Option<Task<()>> {
     let parsed = parsed.map_err(|_| io::Error::other("expected IP:PORT, for example 0.0.0.0:9100"));
     match parsed.and_then(|address| admin.os.network.listen(address)) {
         Ok(listener) => {
-            let accepting = AcceptLoop::new(listener, admin.os.clone(), admin.log.clone());
-            Some(task::spawn(accept(Arc::clone(admin), accepting)))
+            let listener = Listener::new(listener, admin.os.clone(), admin.log.clone());
+            Some(task::spawn(accept(Arc::clone(admin), listener)))
         }
         Err(error) => {
             let message = format!("cannot listen on {VARIABLE}={address}: {error}");
@@ -48,15 +48,14 @@ pub(super) fn start(admin: &Arc<Admin>) -> Option<Task<()>> {
     }
 }
 
-async fn accept(admin: Arc<Admin>, mut accepting: AcceptLoop) {
-    let seats: Arc<AdminSlots> = Arc::default();
-    let mut open: Vec<Task<()>> = Vec::new();
+async fn accept(admin: Arc<Admin>, mut listener: Listener) {
+    let seats = AdminSlots::default();
+    let mut open = Connections::default();
     loop {
-        let stream = accepting.next().await;
-        open.retain(|task| !task.is_finished());
+        let stream = listener.next().await;
         let from = stream.peer_addr().ok();
         if let Some(seat) = from.and_then(|from| seats.enter(from.ip(), false)) {
-            open.push(task::spawn(connection(Arc::clone(&admin), stream, seat)));
+            open.spawn(connection(Arc::clone(&admin), stream, seat));
         }
     }
 }

@@ -3,11 +3,12 @@
 //! Each serving thread has a dedicated [`Api`], and runs [`connection`] or [`secured`] for its
 //! connections. A request never leaves that thread.
 
-use super::timeouts::{InFlightCount, TimeoutStream};
+use super::timeouts::{InFlightCount, Timeouts};
 use super::{Api, ApiError, Caller};
-use crate::first_request::FirstRequest;
 use bookshop_call::call_error::CallError;
-use bookshop_os::clock::timeout;
+use bookshop_listener::FirstRequest;
+use bookshop_listener::shutdown::serve_until;
+use bookshop_listener::tls::{self, HandshakeError};
 use bookshop_os::executor::Tasks;
 use bookshop_transport::backpressure::{SlicedBody, UnreadBytes};
 use bytes::Bytes;
@@ -25,7 +26,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::watch;
-use tokio_rustls::TlsAcceptor;
 
 #[cfg(test)]
 mod tests;
@@ -60,10 +60,11 @@ pub async fn secured<S>(
 where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
-    let clock = Arc::clone(&api.os.clock);
-    let shake = TlsAcceptor::from(config).accept(stream);
-    let shaken = timeout(clock.as_ref(), HANDSHAKE_TIMEOUT, shake).await;
-    let stream = shaken.unwrap_or_else(|_elapsed| Err(io::ErrorKind::TimedOut.into()))?;
+    let shaken = tls::handshake(stream, config, api.os.clock.as_ref(), HANDSHAKE_TIMEOUT).await;
+    let stream = shaken.map_err(|error| match error {
+        HandshakeError::TimedOut => io::ErrorKind::TimedOut.into(),
+        HandshakeError::Failed(error) => error,
+    })?;
     let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
     let name = name(chain).ok_or_else(|| {
         io::Error::new(
@@ -88,7 +89,7 @@ pub async fn connection<S>(
     // Aborts any remaining requests when the connection ends.
     let tasks = Tasks::default();
     let under_way = InFlightCount::default();
-    let stream = TimeoutStream::new(stream, Arc::clone(&api.os.clock), under_way.clone());
+    let stream = Timeouts::wrap(stream, Arc::clone(&api.os.clock), under_way.clone());
     let unread = UnreadBytes::default();
     let (arrival, clock) = (FirstRequest::default(), Arc::clone(&api.os.clock));
     let coming = arrival.clone();
@@ -116,14 +117,10 @@ pub async fn connection<S>(
         .keep_alive_timeout(PING_TIMEOUT);
     let connection = builder.serve_connection(TokioIo::new(stream), service);
     tokio::pin!(connection);
-    tokio::select! {
-        biased;
-        // An error here means that the client disconnected or used another protocol, so it cannot
-        // be reported to the client.
-        _ = &mut connection => return,
-        () = arrival.may_end(&mut stop, clock.as_ref()) => connection.as_mut().graceful_shutdown(),
-    }
-    let _ = connection.await;
+    let close = arrival.may_end(&mut stop, clock.as_ref());
+    // An error here means that the client disconnected or used another protocol, so it cannot be
+    // reported to the client.
+    let _ = serve_until(connection, close, |it| it.graceful_shutdown()).await;
 }
 
 /// Handles a request, unless the client has too many unread responses.

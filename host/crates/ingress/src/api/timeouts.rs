@@ -1,15 +1,14 @@
 //! Idle and write timeouts. A connection is closed if its client is silent with no request in
 //! flight, or does not read its responses.
 
+use bookshop_listener::stall::{StallStream, TimeoutPolicy};
 use bookshop_os::Clock;
 use bookshop_os::clock::Sleep;
-use std::io::{self, IoSlice};
-use std::pin::Pin;
+use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 /// The idle timeout before and between requests. An HTTP/2 client stays active by responding to
 /// pings.
@@ -42,31 +41,32 @@ impl Drop for InFlightRequest {
     }
 }
 
-/// A stream that fails with `TimedOut` when its client is idle or stalled for too long.
-pub(super) struct TimeoutStream<S> {
-    stream: S,
+/// The timeouts of one connection.
+pub(super) struct Timeouts {
     clock: Arc<dyn Clock>,
     under_way: InFlightCount,
     /// The time of the last read. The timer is not reset on each read, but checks this when it
     /// fires.
     heard: Duration,
     silence: Sleep,
-    stall: Option<Sleep>,
 }
 
-impl<S> TimeoutStream<S> {
-    /// Wraps `stream`.
-    pub(super) fn new(stream: S, clock: Arc<dyn Clock>, under_way: InFlightCount) -> Self {
+impl Timeouts {
+    /// Wraps `stream` so that it fails with `TimedOut` when its client is idle or stalled.
+    pub(super) fn wrap<S>(
+        stream: S,
+        clock: Arc<dyn Clock>,
+        under_way: InFlightCount,
+    ) -> StallStream<S, Self> {
         let heard = clock.monotonic();
         let silence = clock.sleep_until(heard.saturating_add(SILENCE_MAX));
-        Self {
-            stream,
-            clock,
+        let timeouts = Self {
+            clock: Arc::clone(&clock),
             under_way,
             heard,
             silence,
-            stall: None,
-        }
+        };
+        StallStream::new(stream, clock, timeouts)
     }
 
     fn poll_silence(&mut self, context: &mut Context<'_>) -> Poll<io::Error> {
@@ -83,72 +83,23 @@ impl<S> TimeoutStream<S> {
             self.silence = self.clock.sleep_until(until);
         }
     }
+}
 
-    /// Returns the result of a write, or a timeout error if it has been pending for too long.
-    fn watch<T>(
+impl TimeoutPolicy for Timeouts {
+    fn stall_max(&self) -> Duration {
+        STALL_MAX
+    }
+
+    fn watch_read(
         &mut self,
         context: &mut Context<'_>,
-        written: Poll<io::Result<T>>,
-    ) -> Poll<io::Result<T>> {
-        if written.is_ready() {
-            self.stall = None;
-            return written;
-        }
-        let clock = &self.clock;
-        let stall = self
-            .stall
-            .get_or_insert_with(|| clock.sleep_until(clock.monotonic().saturating_add(STALL_MAX)));
-        ready!(stall.as_mut().poll(context));
-        Poll::Ready(Err(io::ErrorKind::TimedOut.into()))
-    }
-}
-
-impl<S: AsyncRead + Unpin> AsyncRead for TimeoutStream<S> {
-    fn poll_read(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        buffer: &mut ReadBuf<'_>,
+        read: Poll<io::Result<()>>,
     ) -> Poll<io::Result<()>> {
-        let this = &mut *self;
-        if let Poll::Ready(read) = Pin::new(&mut this.stream).poll_read(context, buffer) {
-            this.heard = this.clock.monotonic();
-            return Poll::Ready(read);
+        if read.is_ready() {
+            self.heard = self.clock.monotonic();
+            return read;
         }
-        this.poll_silence(context).map(Err)
-    }
-}
-
-impl<S: AsyncWrite + Unpin> AsyncWrite for TimeoutStream<S> {
-    fn poll_write(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        bytes: &[u8],
-    ) -> Poll<io::Result<usize>> {
-        let written = Pin::new(&mut self.stream).poll_write(context, bytes);
-        self.watch(context, written)
-    }
-
-    fn poll_write_vectored(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        parts: &[IoSlice<'_>],
-    ) -> Poll<io::Result<usize>> {
-        let written = Pin::new(&mut self.stream).poll_write_vectored(context, parts);
-        self.watch(context, written)
-    }
-
-    fn is_write_vectored(&self) -> bool {
-        self.stream.is_write_vectored()
-    }
-
-    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let flushed = Pin::new(&mut self.stream).poll_flush(context);
-        self.watch(context, flushed)
-    }
-
-    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let shut = Pin::new(&mut self.stream).poll_shutdown(context);
-        self.watch(context, shut)
+        self.poll_silence(context).map(Err)
     }
 }
 
@@ -192,7 +143,7 @@ mod tests {
         let clock: Arc<dyn Clock> = Arc::new(Jumping::default());
         let (stream, _client) = duplex(64);
         let under_way = InFlightCount::default();
-        let mut patient = TimeoutStream::new(stream, Arc::clone(&clock), under_way.clone());
+        let mut patient = Timeouts::wrap(stream, Arc::clone(&clock), under_way.clone());
         let request = under_way.begin();
         let mut buffer = [0; 8];
         let read = patient.read(&mut buffer);
@@ -220,7 +171,7 @@ mod tests {
         let (stream, mut client) = duplex(4);
         let under_way = InFlightCount::default();
         let _request = under_way.begin();
-        let mut patient = TimeoutStream::new(stream, Arc::clone(&clock), under_way.clone());
+        let mut patient = Timeouts::wrap(stream, Arc::clone(&clock), under_way.clone());
         let mut four = [0; 4];
         patient.write_all(b"1234").await.unwrap();
         client.read_exact(&mut four).await.unwrap();

@@ -10,6 +10,7 @@
 //!   it, and the client loses the response. The remaining input is therefore read and discarded for
 //!   a while (RFC 9112, section 9.6).
 
+use bookshop_listener::stall::{StallStream, TimeoutPolicy};
 use bookshop_os::Clock;
 use bookshop_os::clock::Sleep;
 use std::io::{self, IoSlice};
@@ -115,9 +116,15 @@ impl ConnectionState {
     }
 }
 
+impl TimeoutPolicy for ConnectionState {
+    fn stall_max(&self) -> Duration {
+        self.lock().stall
+    }
+}
+
 /// A client stream with timeouts and lingering close.
 pub(super) struct Stream<S> {
-    stream: S,
+    stream: StallStream<S, ConnectionState>,
     clock: Arc<dyn Clock>,
     course: ConnectionState,
     idle_max: Duration,
@@ -128,7 +135,6 @@ pub(super) struct Stream<S> {
     /// When the lingering close started, and when data last arrived.
     closing: Option<(Duration, Duration)>,
     alarm: Option<(Duration, Sleep)>,
-    stall: Option<Sleep>,
 }
 
 impl<S> Stream<S> {
@@ -140,7 +146,7 @@ impl<S> Stream<S> {
         idle_max: Duration,
     ) -> Self {
         Self {
-            stream,
+            stream: StallStream::new(stream, Arc::clone(&clock), course.clone()),
             clock,
             course,
             idle_max,
@@ -148,7 +154,6 @@ impl<S> Stream<S> {
             ended: None,
             closing: None,
             alarm: None,
-            stall: None,
         }
     }
 
@@ -191,25 +196,6 @@ impl<S> Stream<S> {
             ready!(alarm.as_mut().poll(context));
             self.alarm = None;
         }
-    }
-
-    /// Returns the result of a write, or a timeout error if it has been pending for too long.
-    fn watch<T>(
-        &mut self,
-        context: &mut Context<'_>,
-        written: Poll<io::Result<T>>,
-    ) -> Poll<io::Result<T>> {
-        if written.is_ready() {
-            self.stall = None;
-            self.ended = self.ended.map(|_| self.clock.monotonic());
-            return written;
-        }
-        let (clock, course) = (&self.clock, &self.course);
-        let stall = self.stall.get_or_insert_with(|| {
-            clock.sleep_until(clock.monotonic().saturating_add(course.lock().stall))
-        });
-        ready!(stall.as_mut().poll(context));
-        Poll::Ready(Err(io::ErrorKind::TimedOut.into()))
     }
 
     /// Whether more input may arrive that will not be read.
@@ -292,11 +278,13 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Stream<S> {
         context: &mut Context<'_>,
         written: Poll<io::Result<T>>,
     ) -> Poll<io::Result<T>> {
-        if written.is_pending() && self.ended.is_none() && self.course.lock().is_cut {
+        if written.is_ready() {
+            self.ended = self.ended.map(|_| self.clock.monotonic());
+        } else if self.ended.is_none() && self.course.lock().is_cut {
             // The client may send its whole request before it reads anything.
             let _ = self.poll_drop_input(context);
         }
-        self.watch(context, written)
+        written
     }
 }
 

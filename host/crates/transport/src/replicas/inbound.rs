@@ -6,9 +6,9 @@ use super::stream::{Frames, StreamError};
 use super::{Inner, frame::BODY_BYTES_MAX, frame::GREETING_BYTES_MAX};
 use crate::handshake;
 use bookshop_certificates::{self as certificates, Credentials};
+use bookshop_listener::Connections;
 use bookshop_os::clock::timeout;
 use bookshop_os::network::{AcceptedStream, TcpStream, end_if_silent};
-use bookshop_os::task::{self, Task};
 use bookshop_replica::network::{Incoming, ReplicaLane};
 use rustls::pki_types::CertificateDer;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -43,21 +43,17 @@ pub(super) struct Reader {
 
 /// Serves the accepted connections until the future is dropped.
 pub(super) async fn accept(inner: Arc<Inner>, mut accepted: mpsc::Receiver<AcceptedStream>) {
-    let mut open: Vec<Task<()>> = Vec::new();
+    let mut open = Connections::default();
     while let Some(stream) = accepted.recv().await {
-        open.retain(|task| !task.is_finished());
         // The conversion fails only if the process is out of file descriptors. In either case the
         // peer sees a closed connection.
-        if open.len() < CONNECTIONS_MAX
+        if open.has_room(CONNECTIONS_MAX)
             && let Ok(stream) = TcpStream::from_std(stream)
         {
-            open.push(task::spawn(Arc::clone(&inner).connection(stream)));
+            open.spawn(Arc::clone(&inner).connection(stream));
         }
     }
-    for task in open {
-        // A connection whose task panicked is closed too.
-        let _ = task.await;
-    }
+    open.drain().await;
 }
 
 impl Inner {

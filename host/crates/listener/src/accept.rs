@@ -1,12 +1,14 @@
 //! An accept loop that keeps retrying, so that no server exits or spins when the process runs out
 //! of file descriptors.
 
+use crate::shutdown::stopped;
 use bookshop_os::Os;
 use bookshop_os::clock::sleep;
 use bookshop_os::network::{TcpListener, TcpStream};
 use bookshop_telemetry::Log;
 use std::io;
 use std::time::Duration;
+use tokio::sync::watch;
 
 /// The delay after a failed accept. The connection stays in the kernel's queue, so an immediate
 /// retry would fail again.
@@ -15,14 +17,14 @@ const PAUSE: Duration = Duration::from_millis(50);
 const SAY_EVERY: Duration = Duration::from_secs(10);
 
 /// A listener with accept error handling.
-pub struct AcceptLoop {
+pub struct Listener {
     listener: TcpListener,
     os: Os,
     log: Log,
     said: Option<Duration>,
 }
 
-impl AcceptLoop {
+impl Listener {
     /// Wraps `listener`.
     #[must_use]
     pub fn new(listener: TcpListener, os: Os, log: Log) -> Self {
@@ -47,6 +49,16 @@ impl AcceptLoop {
                     sleep(self.os.clock.as_ref(), PAUSE).await;
                 }
             }
+        }
+    }
+
+    /// Waits for the next connection. Returns `None` once `stop` is true, and leaves any queued
+    /// connections for the process that takes over the socket.
+    pub async fn next_until(&mut self, stop: &mut watch::Receiver<bool>) -> Option<TcpStream> {
+        tokio::select! {
+            biased;
+            () = stopped(stop) => None,
+            stream = self.next() => Some(stream),
         }
     }
 

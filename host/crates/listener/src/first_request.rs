@@ -4,6 +4,7 @@
 //! is stopping. The host must not close such a connection unread. The `http`, `api` and `admin`
 //! servers check here before they close a connection.
 
+use crate::shutdown::{Close, stopped};
 use bookshop_os::clock::{self, Clock, timeout};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -31,10 +32,10 @@ impl FirstRequest {
 
     /// Waits until the host is stopping and the connection may close, which is once its first
     /// request has arrived.
-    pub async fn may_end(&self, stop: &mut watch::Receiver<bool>, clock: &dyn Clock) {
-        // A dropped sender also means stop.
-        let _ = stop.wait_for(|stop| *stop).await;
+    pub async fn may_end(&self, stop: &mut watch::Receiver<bool>, clock: &dyn Clock) -> Close {
+        stopped(stop).await;
         self.wait(clock).await;
+        Close::Gracefully
     }
 
     /// Waits briefly for the first request, unless it has already arrived.
