@@ -229,7 +229,7 @@ impl World<'_> {
             } else {
                 self.report.older_looks += 1;
             }
-            self.results.entry(*caller).or_default().push(result);
+            self.invariants.outcomes.produced(*caller, result);
         }
         if let Some((_, history)) = self.histories.get_mut(&group) {
             history.acknowledge(shown, None).map_err(Stop::Violated)?;
@@ -367,9 +367,7 @@ impl World<'_> {
     fn reply(&mut self, host: usize, from: CommandSource, reply: Reply) {
         match from {
             CommandSource::Client(client, attempt) => {
-                let is_lost =
-                    self.plan.faults.network && !self.is_settling && self.random.chance(10);
-                if !is_lost {
+                if !self.loses_message(10) {
                     self.soon(400, SimEvent::Heard(client, attempt, reply));
                 }
             }
@@ -384,8 +382,7 @@ impl World<'_> {
         sender: Sender,
         reply: Option<Result<String, CallError>>,
     ) {
-        let is_lost = self.plan.faults.network && !self.is_settling && self.random.chance(20);
-        if is_lost {
+        if self.loses_message(20) {
             return;
         }
         let Sender {
@@ -398,7 +395,7 @@ impl World<'_> {
         if self.hosts[to].life != life {
             return;
         }
-        for at in self.network.send(host, to, self.now) {
+        for at in self.network.send(host, to, self.timeline.now()) {
             let reply = reply.clone();
             self.alive(to, at, HostEvent::Delivered(group, id, try_number, reply));
         }
@@ -431,19 +428,19 @@ impl World<'_> {
         let to = receiver
             .and_then(|receiver| self.leader(host, receiver))
             .unwrap_or(any);
-        let late = self.now + Duration::from_micros(MESSAGE_US);
+        let late = self.timeline.now() + Duration::from_micros(MESSAGE_US);
         self.alive(
             host,
             late,
             HostEvent::Delivered(group, outgoing.id, try_number, None),
         );
-        let is_lost = self.plan.faults.network && !self.is_settling && self.random.chance(20);
-        if is_lost {
+        if self.loses_message(20) {
             return;
         }
-        for at in self.network.send(host, to, self.now) {
+        for at in self.network.send(host, to, self.timeline.now()) {
             let outgoing = Box::new(outgoing.clone());
-            self.on(to, at, HostEvent::Message(sender, outgoing));
+            self.timeline
+                .on(to, at, HostEvent::Message(sender, outgoing));
         }
     }
 

@@ -2,6 +2,7 @@
 
 use super::calls::Reply;
 use super::events::{HostEvent, SimEvent};
+use super::history::Caller;
 use super::workload::{ClientOutcome, Request};
 use super::world::{Step, Stop, World, violated};
 use bookshop_call::call_error::CallError;
@@ -13,24 +14,76 @@ const PATIENCE: Duration = Duration::from_secs(2);
 /// Maximum retry delay while there is no leader.
 const AGAIN_US: u64 = 60_000;
 
+#[derive(Default)]
+struct Client {
+    /// The pending request.
+    request: Option<Arc<Request>>,
+    /// The number of that call.
+    call: u64,
+    /// Counts the client's attempts.
+    attempt: u64,
+    /// The host that the client calls.
+    host: usize,
+}
+
+/// The state of all clients.
+pub(super) struct Clients(Vec<Client>);
+
+impl Clients {
+    pub(super) fn new(count: usize) -> Self {
+        Self((0..count).map(|_| Client::default()).collect())
+    }
+
+    pub(super) fn are_idle(&self) -> bool {
+        self.0.iter().all(|client| client.request.is_none())
+    }
+
+    /// Returns the clients that are waiting for a host, each with its attempt number.
+    fn waiting_for(&self, host: usize) -> Vec<(usize, u64)> {
+        let clients = self.0.iter().enumerate();
+        let waiting = clients.filter(|(_, it)| it.request.is_some() && it.host == host);
+        waiting.map(|(client, it)| (client, it.attempt)).collect()
+    }
+
+    /// Returns the request of an attempt, unless the attempt is finished or superseded.
+    fn pending(&self, client: usize, attempt: u64) -> Option<Arc<Request>> {
+        let state = &self.0[client];
+        state.request.clone().filter(|_| state.attempt == attempt)
+    }
+
+    /// Starts an attempt. Returns its caller, its number and its host.
+    fn attempt(&mut self, client: usize, request: &Arc<Request>) -> (Caller, u64, usize) {
+        let state = &mut self.0[client];
+        state.attempt += 1;
+        state.request = Some(Arc::clone(request));
+        ((client, state.call), state.attempt, state.host)
+    }
+
+    /// Ends a client's call.
+    fn finish(&mut self, client: usize) -> Caller {
+        let state = &mut self.0[client];
+        state.request = None;
+        (client, state.call)
+    }
+}
+
 impl World<'_> {
     pub(super) fn begin(&mut self, client: usize) -> Step {
-        if self.begun >= self.plan.calls || self.clients[client].request.is_some() {
+        if !self.phase.has_calls_left() || self.clients.0[client].request.is_some() {
             return Ok(());
         }
         match self.workload.next(client, &mut self.random) {
             Some(request) => {
-                self.count_begun();
+                self.clients.0[client].call = self.phase.count_call(self.timeline.now());
                 self.tell(|| {
                     format!(
                         "client {client} calls {}.{}{} key {:?}",
                         request.service, request.function, request.arguments, request.key
                     )
                 });
-                self.clients[client].call = self.begun;
                 // Switch hosts occasionally, so that followers also get calls.
                 if self.random.chance(200) {
-                    self.clients[client].host = self.any_host();
+                    self.clients.0[client].host = self.any_host();
                 }
                 self.send(client, Arc::new(request));
             }
@@ -41,21 +94,17 @@ impl World<'_> {
 
     /// Sends or resends a client's request.
     pub(super) fn send(&mut self, client: usize, request: Arc<Request>) {
-        let state = &mut self.clients[client];
-        state.attempt += 1;
-        state.request = Some(Arc::clone(&request));
-        let (attempt, caller, host) = (state.attempt, (client, state.call), state.host);
-        let is_faulty = self.plan.faults.network && !self.is_settling;
+        let (caller, attempt, host) = self.clients.attempt(client, &request);
         let arrive = || HostEvent::Arrive {
             caller,
             attempt,
             request: Arc::clone(&request),
         };
-        if !(is_faulty && self.random.chance(10)) {
+        if !self.loses_message(10) {
             self.soon_on(host, 400, arrive());
         }
         // Duplicate only calls with a key. No host sends any other call twice.
-        if is_faulty && request.key.is_some() && self.random.chance(30) {
+        if self.is_network_faulty() && request.key.is_some() && self.random.chance(30) {
             let within_us = if self.random.chance(200) {
                 20_000_000
             } else {
@@ -64,16 +113,21 @@ impl World<'_> {
             let host = self.any_host();
             self.soon_on(host, within_us, arrive());
         }
-        self.after(PATIENCE, SimEvent::Impatient(client, attempt));
+        self.timeline
+            .after(PATIENCE, SimEvent::Impatient(client, attempt));
+    }
+
+    /// Times out the clients that are waiting for a host.
+    pub(super) fn impatient_of(&mut self, host: usize) {
+        for (client, attempt) in self.clients.waiting_for(host) {
+            self.soon(100_000, SimEvent::Impatient(client, attempt));
+        }
     }
 
     pub(super) fn impatient(&mut self, client: usize, attempt: u64) -> Step {
-        if self.clients[client].attempt != attempt {
-            return Ok(());
-        }
-        match self.clients[client].request.clone() {
+        match self.clients.pending(client, attempt) {
             Some(request) if request.key.is_some() => {
-                self.clients[client].host = self.any_host();
+                self.clients.0[client].host = self.any_host();
                 self.send(client, request);
                 Ok(())
             }
@@ -83,9 +137,7 @@ impl World<'_> {
     }
 
     pub(super) fn again(&mut self, client: usize, attempt: u64) -> Step {
-        if self.clients[client].attempt == attempt
-            && let Some(request) = self.clients[client].request.clone()
-        {
+        if let Some(request) = self.clients.pending(client, attempt) {
             self.send(client, request);
         }
         Ok(())
@@ -93,10 +145,7 @@ impl World<'_> {
 
     /// Handles a response to a client.
     pub(super) fn answered(&mut self, client: usize, attempt: u64, reply: Reply) -> Step {
-        if self.clients[client].attempt != attempt {
-            return Ok(());
-        }
-        let Some(request) = self.clients[client].request.clone() else {
+        let Some(request) = self.clients.pending(client, attempt) else {
             return Ok(());
         };
         match reply {
@@ -106,13 +155,13 @@ impl World<'_> {
                     self.deny(client, attempt, &request, "a redirect")?;
                 }
                 let any = self.any_host();
-                self.clients[client].host = leader.unwrap_or(any);
+                self.clients.0[client].host = leader.unwrap_or(any);
                 let within_us = if leader.is_some() { 500 } else { AGAIN_US };
                 self.soon(within_us, SimEvent::Again(client, attempt));
                 Ok(())
             }
             Reply::Unsure if request.key.is_some() => {
-                self.clients[client].host = self.any_host();
+                self.clients.0[client].host = self.any_host();
                 self.soon(AGAIN_US, SimEvent::Again(client, attempt));
                 Ok(())
             }
@@ -122,21 +171,17 @@ impl World<'_> {
 
     /// Records that a client was informed that its attempt, which had no key, had no effect.
     fn deny(&mut self, client: usize, attempt: u64, request: &Request, told: &str) -> Step {
-        if self.effects.contains(&(client, attempt)) {
+        if !self.invariants.outcomes.agrees(client, attempt, false) {
             return violated(format!(
                 "client {client} receives {told} for {}, which took effect",
                 request.function
             ));
         }
-        self.denied.insert((client, attempt));
         Ok(())
     }
 
     pub(super) fn hear(&mut self, client: usize, attempt: u64, heard: &ClientOutcome) -> Step {
-        if self.clients[client].attempt != attempt {
-            return Ok(());
-        }
-        let Some(request) = self.clients[client].request.take() else {
+        let Some(request) = self.clients.pending(client, attempt) else {
             return Ok(());
         };
         if let ClientOutcome::Error(CallError::Unavailable { .. }) = heard
@@ -144,11 +189,10 @@ impl World<'_> {
         {
             // Nothing was executed. The attempt number is unchanged, so its timeout triggers a
             // retry.
-            self.clients[client].request = Some(request);
             return Ok(());
         }
-        let caller = (client, self.clients[client].call);
-        let results = self.results.remove(&caller).unwrap_or_default();
+        let caller = self.clients.finish(client);
+        let results = self.invariants.outcomes.take_results(caller);
         match heard {
             ClientOutcome::Result(heard) if results.contains(heard) => {}
             ClientOutcome::Result(heard) => {

@@ -28,9 +28,9 @@ impl World<'_> {
     pub(super) fn probe(&mut self, host: usize) -> Step {
         for peer in (0..self.hosts.len()).filter(|peer| *peer != host) {
             let answers = self.hosts[peer].node.is_some()
-                && self.hosts[peer].paused_until <= self.now
-                && self.network.is_up(host, peer, self.now)
-                && self.network.is_up(peer, host, self.now);
+                && self.hosts[peer].paused_until <= self.timeline.now()
+                && self.network.is_up(host, peer, self.timeline.now())
+                && self.network.is_up(peer, host, self.timeline.now());
             let clock = self.hosts[host].clock.as_ref();
             if answers {
                 let wall_ms = self.hosts[peer].clock.wall().as_millis();
@@ -40,7 +40,7 @@ impl World<'_> {
                 clock.cluster.missed(peer);
             }
         }
-        self.alive(host, self.now + PROBE_INTERVAL, HostEvent::Probe);
+        self.alive(host, self.timeline.now() + PROBE_INTERVAL, HostEvent::Probe);
         Ok(())
     }
 

@@ -1,6 +1,6 @@
 //! Simulated hosts crash at any point, and restart from their disks.
 
-use super::events::{HostEvent, SimEvent};
+use super::events::HostEvent;
 use super::history::History;
 use super::host::SimHost;
 use super::invariants::durable::Terms;
@@ -40,14 +40,14 @@ impl World<'_> {
         let state = &mut self.hosts[host];
         state.node = None;
         state.life += 1;
-        state.paused_until = state.paused_until.min(self.now);
+        state.paused_until = state.paused_until.min(self.timeline.now());
         state.forget_upgrades();
         if is_power {
             state.disk.crash();
         } else {
             state.disk.kill();
         }
-        self.looks.retain(|look| look.host != host);
+        self.looks.forget_host(host);
         self.tell_of(host, || {
             if is_power {
                 "the machine loses power".into()
@@ -55,21 +55,11 @@ impl World<'_> {
                 "the host is killed".into()
             }
         });
-        let is_late = self.hosts.len() > 1 && !self.is_settling && self.random.chance(200);
+        let is_late = self.hosts.len() > 1 && !self.phase.is_settling() && self.random.chance(200);
         let within_us = if is_late { START_LATE_US } else { START_US };
         self.soon_on(host, within_us, HostEvent::Start);
         self.mourn(host);
         self.impatient_of(host);
-    }
-
-    /// Times out the clients that are waiting for a host.
-    pub(super) fn impatient_of(&mut self, host: usize) {
-        for client in 0..self.clients.len() {
-            if self.clients[client].request.is_some() && self.clients[client].host == host {
-                let attempt = self.clients[client].attempt;
-                self.soon(100_000, SimEvent::Impatient(client, attempt));
-            }
-        }
     }
 
     pub(super) fn start(&mut self, host: usize) -> Step {
@@ -79,8 +69,7 @@ impl World<'_> {
         if self.hosts[host].life == 0 {
             self.hosts[host].life = 1;
         }
-        let may_end = self.swarm.end_us.is_some() && self.plan.crash_at.is_none();
-        if may_end && !self.is_settling && self.random.chance(AGAIN) {
+        if self.may_crash() && self.random.chance(AGAIN) {
             // Crash during recovery from the previous crash, or soon after.
             let operations = self.random.below(OPERATIONS_AGAIN);
             self.hosts[host].disk.crash_after(operations);

@@ -1,4 +1,4 @@
-//! The simulation's events and their queue.
+//! The simulation's events and their handlers.
 
 use super::calls::Reply;
 use super::history::Caller;
@@ -13,9 +13,7 @@ use bookshop_replica::keyspace::MessageId;
 use bookshop_replica::member::Input;
 use bookshop_replica::wit;
 use bookshop_storage::state::GroupId;
-use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 /// An event that is not tied to a host.
 pub(super) enum SimEvent {
@@ -122,35 +120,6 @@ pub(super) enum HostEvent {
     Folded(Vec<(GroupId, u64)>, bool),
 }
 
-pub(super) enum ScheduledEvent {
-    Anywhere(SimEvent),
-    On {
-        host: usize,
-        /// The host's incarnation that the event applies to, or 0 for any.
-        life: u64,
-        local: HostEvent,
-    },
-}
-
-/// The event queue, in time order.
-#[derive(Default)]
-pub(super) struct Events {
-    queue: BTreeMap<(Duration, u64), ScheduledEvent>,
-    next: u64,
-}
-
-impl Events {
-    pub(crate) fn add(&mut self, at: Duration, scheduled: ScheduledEvent) {
-        self.next += 1;
-        self.queue.insert((at, self.next), scheduled);
-    }
-
-    pub(crate) fn pop(&mut self) -> Option<(Duration, ScheduledEvent)> {
-        let ((at, _), scheduled) = self.queue.pop_first()?;
-        Some((at, scheduled))
-    }
-}
-
 impl World<'_> {
     pub(super) fn carry_out(&mut self, happening: SimEvent) -> Step {
         match happening {
@@ -162,10 +131,10 @@ impl World<'_> {
             SimEvent::Move => self.move_some(),
             SimEvent::Promote => self.promote(),
             SimEvent::Upgrade => self.upgrade_some(),
-            SimEvent::Endless if !self.is_settling => self.overdue(),
+            SimEvent::Endless if !self.phase.is_settling() => self.overdue(),
             SimEvent::Endless => Ok(()),
             // All remaining events are faults.
-            _ if self.is_settling => Ok(()),
+            _ if self.phase.is_settling() => Ok(()),
             SimEvent::End => self.end_some(),
             SimEvent::Pause => self.pause_some(),
             SimEvent::Skew => self.skew_some(),

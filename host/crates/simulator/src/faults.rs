@@ -3,7 +3,6 @@
 use super::events::{HostEvent, SimEvent};
 use super::world::{Step, Stop, World};
 use bookshop_replica::member::Input;
-use bookshop_storage::state::GroupId;
 use std::time::Duration;
 
 /// Maximum free bytes on a full disk.
@@ -48,6 +47,21 @@ impl World<'_> {
         }
     }
 
+    /// Whether random crashes are currently injected.
+    pub(super) fn may_crash(&self) -> bool {
+        self.swarm.end_us.is_some() && self.plan.crash_at.is_none() && !self.phase.is_settling()
+    }
+
+    /// Whether network faults are currently injected.
+    pub(super) fn is_network_faulty(&self) -> bool {
+        self.plan.faults.network && !self.phase.is_settling()
+    }
+
+    /// Draws whether a request or a response is lost.
+    pub(super) fn loses_message(&mut self, per_mille: u32) -> bool {
+        self.is_network_faulty() && self.random.chance(per_mille)
+    }
+
     pub(super) fn set_disk_faults(&self, is_on: bool) {
         let mut disk = bookshop_os::fake::disk::Faults::default();
         if is_on {
@@ -73,7 +87,7 @@ impl World<'_> {
                 .is_calm
                 .store(true, std::sync::atomic::Ordering::Relaxed);
             state.clock.skew(0);
-            state.paused_until = state.paused_until.min(self.now);
+            state.paused_until = state.paused_until.min(self.timeline.now());
             if state.disk.is_down() && state.node.is_some() {
                 self.ended(host);
             } else {
@@ -81,7 +95,8 @@ impl World<'_> {
                 state.disk.crash_after(u64::MAX);
             }
             if self.hosts[host].node.is_none() {
-                self.on(host, self.now, HostEvent::Start);
+                self.timeline
+                    .on(host, self.timeline.now(), HostEvent::Start);
             }
         }
     }
@@ -111,7 +126,7 @@ impl World<'_> {
             PAUSE_US
         };
         let pause = Duration::from_micros(self.random.below(most_us));
-        self.hosts[host].paused_until = self.now + pause;
+        self.hosts[host].paused_until = self.timeline.now() + pause;
         self.tell_of(host, || format!("pauses for {} ms", pause.as_millis()));
         Ok(())
     }
@@ -176,10 +191,9 @@ impl World<'_> {
     pub(super) fn hand_over_some(&mut self) -> Step {
         self.again_after(self.swarm.handover_us, SimEvent::Handover);
         let (host, to) = (self.any_host(), self.any_host());
-        let groups: Vec<GroupId> = self.histories.keys().copied().collect();
-        for group in groups {
+        for group in self.groups() {
             let leads = self.hosts[host].replica(group);
-            if self.hosts[host].paused_until <= self.now
+            if self.hosts[host].paused_until <= self.timeline.now()
                 && leads.is_some_and(|replica| replica.member.standing().serves)
             {
                 let to = self.names[to].clone();

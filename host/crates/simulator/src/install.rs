@@ -70,14 +70,15 @@ impl World<'_> {
     pub(super) fn offered(&mut self, host: usize, group: GroupId, member: u64) {
         self.alive(
             host,
-            self.now + OFFER,
+            self.timeline.now() + OFFER,
             HostEvent::Sent(group, member, false),
         );
     }
 
     fn send_parcel(&mut self, host: usize, to: usize, group: GroupId, parcel: &SnapshotMessage) {
-        for at in self.network.send(host, to, self.now) {
-            self.on(to, at, HostEvent::Parcel(host, group, parcel.clone()));
+        for at in self.network.send(host, to, self.timeline.now()) {
+            self.timeline
+                .on(to, at, HostEvent::Parcel(host, group, parcel.clone()));
         }
     }
 
@@ -138,7 +139,11 @@ impl World<'_> {
         let ask = SnapshotMessage::Ask(fetching.request(bytes_max));
         let (from, progress) = (fetching.from, fetching.progress);
         self.send_parcel(host, from, group, &ask);
-        self.alive(host, self.now + PIECE, HostEvent::Stalled(group, progress));
+        self.alive(
+            host,
+            self.timeline.now() + PIECE,
+            HostEvent::Stalled(group, progress),
+        );
         Ok(())
     }
 
@@ -302,8 +307,7 @@ impl World<'_> {
         if !self.flush(host)? {
             return self.give_up(host, group, false);
         }
-        let may_end = self.swarm.end_us.is_some() && self.plan.crash_at.is_none();
-        if may_end && !self.is_settling && self.random.chance(ENDS_MEANWHILE) {
+        if self.may_crash() && self.random.chance(ENDS_MEANWHILE) {
             let operations = self.random.below(OPERATIONS_MEANWHILE);
             self.hosts[host].disk.crash_after(operations);
         }

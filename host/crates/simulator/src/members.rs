@@ -31,8 +31,7 @@ impl World<'_> {
         }
         self.tell_of(host, || "the disk is lost".into());
         self.report.wipes += 1;
-        let groups: Vec<GroupId> = self.histories.keys().copied().collect();
-        for group in groups {
+        for group in self.groups() {
             if let Some(replica) = self.hosts[host].replica(group) {
                 let id = replica.member.id();
                 self.hosts[host].former.insert(group, id);
@@ -42,7 +41,7 @@ impl World<'_> {
         let (disk_seed, seed) = (self.random.next(), self.random.next());
         self.hosts[host].wipe(disk_seed, seed);
         self.downgrade(host);
-        if !self.is_settling {
+        if !self.phase.is_settling() {
             self.set_disk_faults(true);
         }
         Ok(())
@@ -89,7 +88,7 @@ impl World<'_> {
     fn leader_of(&self, group: GroupId) -> Option<usize> {
         self.hosts.iter().position(|host| {
             let replica = host.replica(group);
-            host.paused_until <= self.now
+            host.paused_until <= self.timeline.now()
                 && replica.is_some_and(|replica| replica.member.standing().serves)
         })
     }
@@ -99,7 +98,7 @@ impl World<'_> {
     pub(super) fn remove_some(&mut self) -> Step {
         self.again_after(self.swarm.removal_us, SimEvent::Removal);
         let host = self.any_host();
-        let groups: Vec<GroupId> = self.histories.keys().copied().collect();
+        let groups = self.groups();
         let chosen = self.random.below(groups.len() as u64);
         let Some(group) = groups.get(chosen as usize).copied() else {
             return Ok(());
@@ -187,7 +186,7 @@ impl World<'_> {
             return Ok(());
         }
         self.gone(host, group, id);
-        self.alive(host, self.now + JOIN, HostEvent::Join);
+        self.alive(host, self.timeline.now() + JOIN, HostEvent::Join);
         Ok(())
     }
 
@@ -206,8 +205,7 @@ impl World<'_> {
             node.touched.remove(&group);
             node.missing.insert(group, replica.name);
         }
-        self.looks
-            .retain(|look| look.host != host || look.group != group);
+        self.looks.forget_replica(host, group);
         self.impatient_of(host);
     }
 
@@ -221,7 +219,7 @@ impl World<'_> {
         if missing.is_empty() {
             return Ok(());
         }
-        self.alive(host, self.now + JOIN, HostEvent::Join);
+        self.alive(host, self.timeline.now() + JOIN, HostEvent::Join);
         let name = self.names[host].clone();
         for (group, service) in missing {
             if let Some(id) = self.hosts[host].removed.get(&group).copied() {
@@ -340,9 +338,8 @@ impl World<'_> {
 
     /// Makes leaders promote the learners that have caught up.
     pub(super) fn promote(&mut self) -> Step {
-        self.after(LOOK, SimEvent::Promote);
-        let groups: Vec<GroupId> = self.histories.keys().copied().collect();
-        for group in groups {
+        self.timeline.after(LOOK, SimEvent::Promote);
+        for group in self.groups() {
             let Some(leader) = self.leader_of(group) else {
                 continue;
             };

@@ -26,6 +26,33 @@ pub(super) struct PendingRead {
     pub sight: Observation,
 }
 
+/// Reads of still uncommitted state by commands that changed nothing.
+#[derive(Default)]
+pub(super) struct PendingReads(Vec<PendingRead>);
+
+impl PendingReads {
+    pub(super) fn forget_host(&mut self, host: usize) {
+        self.0.retain(|look| look.host != host);
+    }
+
+    pub(super) fn forget_replica(&mut self, host: usize, group: GroupId) {
+        self.0
+            .retain(|look| (look.host, look.group) != (host, group));
+    }
+
+    /// Discards a replica's reads of entries after `last`, which were dropped and never commit.
+    fn truncate(&mut self, host: usize, group: GroupId, last: u64) {
+        self.0
+            .retain(|look| (look.host, look.group) != (host, group) || look.seen.0 <= last);
+    }
+
+    /// Removes and returns the reads of the state at `index`, in their order.
+    fn take(&mut self, group: GroupId, index: u64) -> Vec<PendingRead> {
+        let is_due = |look: &mut PendingRead| look.group == group && look.seen.0 == index;
+        self.0.extract_if(.., is_due).collect()
+    }
+}
+
 impl World<'_> {
     /// Processes the entries that a replica has newly applied.
     pub(super) fn settle(&mut self, host: usize, group: GroupId) -> Step {
@@ -35,11 +62,7 @@ impl World<'_> {
             };
             if replica.applied >= replica.member.group().committed().2 {
                 let last = replica.member.group().last_index();
-                // Discard reads of entries that were dropped, since those will never commit.
-                let is_there = |look: &PendingRead| {
-                    (look.host, look.group) != (host, group) || look.seen.0 <= last
-                };
-                self.looks.retain(is_there);
+                self.looks.truncate(host, group, last);
                 return Ok(());
             }
             replica.applied += 1;
@@ -115,15 +138,14 @@ impl World<'_> {
         let (mut request, mut message, mut timer, mut reply) = (None, None, None, None);
         match &made.origin.cause {
             Cause::Client(caller, attempt, client) => {
-                if self.denied.contains(&(caller.0, *attempt)) {
+                let outcomes = &mut self.invariants.outcomes;
+                if !outcomes.agrees(caller.0, *attempt, true) {
                     return violated(format!(
                         "{name}.{} took effect, although its caller was informed that it did not",
                         client.function
                     ));
                 }
-                self.effects.insert((caller.0, *attempt));
-                let results = self.results.entry(*caller).or_default();
-                results.push(made.origin.result.clone());
+                outcomes.produced(*caller, made.origin.result.clone());
                 request = Some((caller.0, client.as_ref()));
             }
             Cause::Message {
@@ -161,7 +183,7 @@ impl World<'_> {
         match through {
             Some(through) if through == look.seen.0 => self.look(look),
             Some(through) if through < look.seen.0 => {
-                self.looks.push(look);
+                self.looks.0.push(look);
                 Ok(())
             }
             Some(_) | None => Ok(()),
@@ -187,21 +209,14 @@ impl World<'_> {
             result: &sight.result,
         };
         self.workload.looked(&looked).map_err(Stop::Violated)?;
-        self.results
-            .entry(sight.caller)
-            .or_default()
-            .push(sight.result);
+        let outcomes = &mut self.invariants.outcomes;
+        outcomes.produced(sight.caller, sight.result);
         Ok(())
     }
 
     /// Reports the reads that saw exactly what is now committed.
     fn settle_looks(&mut self, group: GroupId, index: u64) -> Step {
-        let (now, later) = std::mem::take(&mut self.looks)
-            .into_iter()
-            .partition(|look| look.group == group && look.seen.0 == index);
-        self.looks = later;
-        let now: Vec<PendingRead> = now;
-        for look in now {
+        for look in self.looks.take(group, index) {
             self.look(look)?;
         }
         Ok(())

@@ -30,8 +30,8 @@ impl World<'_> {
         if message.snapshot.is_some() {
             self.offered(host, group, message.to);
         }
-        for at in self.network.send(host, to, self.now) {
-            self.on(
+        for at in self.network.send(host, to, self.timeline.now()) {
+            self.timeline.on(
                 to,
                 at,
                 HostEvent::Peer(host, group, Box::new(message.clone())),
@@ -99,8 +99,7 @@ impl World<'_> {
         self.again_after(self.swarm.forgery_us, super::events::SimEvent::Forge);
         let (liar, other) = (self.any_host(), self.any_host());
         let to = self.any_host();
-        let groups: Vec<GroupId> = self.histories.keys().copied().collect();
-        for group in groups {
+        for group in self.groups() {
             let Some(replica) = self.hosts[to].replica(group) else {
                 continue;
             };

@@ -58,7 +58,11 @@ impl World<'_> {
             Err(_) => return Err(Stop::Ended),
         };
         self.tell_of(host, || format!("checkpoint {through:?} {is_done}"));
-        self.alive(host, self.now + took, HostEvent::Folded(through, is_done));
+        self.alive(
+            host,
+            self.timeline.now() + took,
+            HostEvent::Folded(through, is_done),
+        );
         Ok(())
     }
 
@@ -174,8 +178,12 @@ impl World<'_> {
                 replica.stuck.push(rest);
             }
             self.tell_of(host, || format!("no disk space for group {}", group.0));
-            self.alive(host, self.now + TOLD, HostEvent::Full(group, true));
-            self.alive(host, self.now + RETRY, HostEvent::Retry);
+            self.alive(
+                host,
+                self.timeline.now() + TOLD,
+                HostEvent::Full(group, true),
+            );
+            self.alive(host, self.timeline.now() + RETRY, HostEvent::Retry);
         }
         self.sync_soon(host);
         Ok(())
@@ -205,12 +213,16 @@ impl World<'_> {
             }
             let is_stalled = (self.hosts[host].node.as_ref()).is_some_and(|node| node.is_stalled);
             if was_stuck && !is_stalled {
-                self.alive(host, self.now + TOLD, HostEvent::Full(group, false));
+                self.alive(
+                    host,
+                    self.timeline.now() + TOLD,
+                    HostEvent::Full(group, false),
+                );
             }
         }
         let node = self.hosts[host].node.as_ref();
         if is_stuck || node.is_some_and(|node| node.is_stalled) {
-            self.alive(host, self.now + RETRY, HostEvent::Retry);
+            self.alive(host, self.timeline.now() + RETRY, HostEvent::Retry);
         }
         self.sync_soon(host);
         Ok(())
@@ -233,12 +245,16 @@ impl World<'_> {
                 .map(|(group, replica)| (*group, is_stalled || !replica.stuck.is_empty()))
                 .collect();
             for (group, is_full) in groups {
-                self.alive(host, self.now + TOLD, HostEvent::Full(group, is_full));
+                self.alive(
+                    host,
+                    self.timeline.now() + TOLD,
+                    HostEvent::Full(group, is_full),
+                );
             }
             if is_stalled {
                 self.report.stuck += 1;
                 self.tell_of(host, || "no disk space for the log's pending writes".into());
-                self.alive(host, self.now + RETRY, HostEvent::Retry);
+                self.alive(host, self.timeline.now() + RETRY, HostEvent::Retry);
             }
         }
         Ok(!is_stalled)
@@ -349,7 +365,7 @@ impl World<'_> {
         }
         let durable: Vec<(GroupId, u64)> = touched.into_iter().collect();
         let took = self.hosts[host].disk.take_elapsed();
-        self.alive(host, self.now + took, HostEvent::Synced(durable));
+        self.alive(host, self.timeline.now() + took, HostEvent::Synced(durable));
         Ok(())
     }
 

@@ -120,8 +120,7 @@ impl World<'_> {
             if self.plan.crash_at == Some(self.report.actions) {
                 return Err(Stop::Ended);
             }
-            let may_end = self.swarm.end_us.is_some() && self.plan.crash_at.is_none();
-            if may_end && !self.is_settling && self.random.below(ACTIONS_PER_CRASH) == 0 {
+            if self.may_crash() && self.random.below(ACTIONS_PER_CRASH) == 0 {
                 return Err(Stop::Ended);
             }
             self.output(host, group, output)?;
@@ -182,7 +181,7 @@ impl World<'_> {
                 self.check_time(host, time_ms)?;
                 let ran = self.run_job(host, group, job, view, meta, time_ms)?;
                 let took = Duration::from_micros(30 + self.random.below(JOB_US));
-                let at = self.now + took;
+                let at = self.timeline.now() + took;
                 self.alive(host, at, HostEvent::Ran(group, Box::new(ran)));
                 self.upgrade_soon(host, group);
                 Ok(())
@@ -267,7 +266,7 @@ impl World<'_> {
             || known.is_none_or(|known| next < known || known <= now.monotonic)
         {
             replica.wake = Some(next);
-            let at = clock.true_time(next).max(self.now);
+            let at = clock.true_time(next).max(self.timeline.now());
             self.alive(host, at, HostEvent::Tick(group));
         }
         if self.hosts[host]

@@ -93,7 +93,7 @@ impl World<'_> {
     pub(super) fn move_some(&mut self) -> Step {
         self.begin_moves();
         let host = self.any_host();
-        self.on(host, self.now, HostEvent::Move);
+        self.timeline.on(host, self.timeline.now(), HostEvent::Move);
         Ok(())
     }
 
@@ -101,7 +101,7 @@ impl World<'_> {
         let services = Arc::clone(&self.hosts[host].services);
         for slot in services.iter().filter(|slot| is_divided(slot)) {
             let all = u64::from(slot.partitions());
-            let count = (1 + all * self.begun / self.plan.calls.max(1)).min(all);
+            let count = (1 + all * self.phase.calls() / self.plan.calls.max(1)).min(all);
             let step_bytes = self.random.below(STEP_BYTES_MAX) as usize;
             let state = &self.hosts[host];
             let group = state.partition(slot, self.random.below(all) as u32);

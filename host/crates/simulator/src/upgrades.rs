@@ -101,7 +101,7 @@ impl World<'_> {
 
     /// Makes one host take one step, if it has one, and schedules the next.
     pub(super) fn upgrade_some(&mut self) -> Step {
-        if self.is_settling && self.is_upgraded() {
+        if self.phase.is_settling() && self.is_upgraded() {
             return Ok(());
         }
         self.begin_upgrades();
@@ -112,7 +112,7 @@ impl World<'_> {
             return Ok(());
         };
         if !self.upgrading.contains(service) {
-            if self.is_settling || self.random.chance(BEGINS) {
+            if self.phase.is_settling() || self.random.chance(BEGINS) {
                 self.upgrading.insert(service);
                 self.tell(|| format!("a new version of {service} is active"));
             }
@@ -125,7 +125,7 @@ impl World<'_> {
     fn upgrade_on(&mut self, host: usize, service: &'static str, next: &'static str) -> Step {
         if !self.upgrading.contains(service)
             || self.hosts[host].node.is_none()
-            || self.hosts[host].paused_until > self.now
+            || self.hosts[host].paused_until > self.timeline.now()
         {
             return Ok(());
         }

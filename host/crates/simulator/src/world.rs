@@ -4,25 +4,26 @@
 //! Guests run in zero time. Two runs of one plan are identical, as their traces show. Clients and
 //! faults run first. The faults then end, and the system must become quiescent.
 
-use super::events::{Events, HostEvent, ScheduledEvent, SimEvent};
+use super::clients::Clients;
+use super::events::{HostEvent, SimEvent};
 use super::guests::Guests;
-use super::history::{Caller, History, Origin};
+use super::history::{History, Origin};
 use super::host::{self, HOSTS_MAX, SimHost};
 use super::invariants::{Invariants, disk_usage};
 use super::network::Network;
-use super::observations::PendingRead;
+use super::observations::PendingReads;
+use super::phase::Phase;
 use super::plan::{Plan, Report, Violation};
+use super::story::Story;
 use super::swarm::Swarm;
-use super::workload::{Request, Workload};
+use super::timeline::{ScheduledEvent, Timeline};
+use super::workload::Workload;
 use bookshop_config::HostName;
 use bookshop_os::fake::random::Random;
 use bookshop_storage::state::GroupId;
-use serde_json::Value;
 use std::any::Any;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 /// The time limit for becoming quiescent. Message retries back off up to a minute, so a few of them
@@ -30,27 +31,9 @@ use std::time::Duration;
 const SETTLING_MAX: Duration = Duration::from_secs(900);
 /// Calls without a response by this time count as stuck.
 const WORK_MAX: Duration = Duration::from_secs(600);
-/// The minimum time allowed for self-healing after the last fault.
-const SETTLING_MIN: Duration = Duration::from_secs(5);
-/// How long the faults continue after the last call has started, if clients are still waiting.
-const PATIENCE: Duration = Duration::from_secs(10);
-/// The faults end early if no client can start a call for this long.
-const STANDSTILL: Duration = Duration::from_secs(120);
 
 /// When disks may fill up, the probability per thousand that a disk is copy-on-write.
 const COPIES_ON_WRITE: u32 = 300;
-
-#[derive(Default)]
-pub(super) struct Client {
-    /// The pending request.
-    pub request: Option<Arc<Request>>,
-    /// The number of that call.
-    pub call: u64,
-    /// Counts the client's attempts.
-    pub attempt: u64,
-    /// The host that the client calls.
-    pub host: usize,
-}
 
 /// The reason a step was cut short.
 pub(super) enum Stop {
@@ -69,34 +52,21 @@ pub struct World<'a> {
     pub(super) guests: &'a Guests,
     pub(super) workload: &'a mut dyn Workload,
     pub(super) random: Random,
-    pub(super) now: Duration,
-    true_us: Arc<AtomicU64>,
+    pub(super) timeline: Timeline,
+    pub(super) phase: Phase,
     pub(super) hosts: Vec<SimHost>,
     pub(super) names: Vec<HostName>,
     pub(super) network: Network,
-    pub(super) clients: Vec<Client>,
+    pub(super) clients: Clients,
     pub(super) histories: BTreeMap<GroupId, (String, History)>,
     pub(super) invariants: Invariants,
     pub(super) report: Report,
-    pub(super) is_settling: bool,
-    settled_at: Duration,
-    /// When the last call started.
-    begun_at: Duration,
     /// The origins of entries, by group, index and term.
     pub(super) origins: BTreeMap<(GroupId, u64, u64), Origin>,
-    /// Reads of still uncommitted state by commands that changed nothing.
-    pub(super) looks: Vec<PendingRead>,
-    /// Results of calls that committed or read, which their clients have not received yet.
-    pub(super) results: BTreeMap<Caller, Vec<Value>>,
-    /// Client attempts that were reported as having no effect.
-    pub(super) denied: BTreeSet<(usize, u64)>,
-    /// Client attempts that took effect.
-    pub(super) effects: BTreeSet<(usize, u64)>,
-    pub(super) events: Events,
-    pub(super) begun: u64,
+    pub(super) looks: PendingReads,
     /// Services with an active new version.
     pub(super) upgrading: BTreeSet<&'static str>,
-    story: VecDeque<String>,
+    story: Story,
 }
 
 impl<'a> World<'a> {
@@ -118,10 +88,11 @@ impl<'a> World<'a> {
         );
         let mut random = Random::new(plan.seed);
         let swarm = Swarm::of(plan, &mut random);
-        let true_us = Arc::new(AtomicU64::new(0));
+        let timeline = Timeline::default();
+        let true_us = timeline.true_us();
         let services = workload.services();
         let hosts = (0..plan.hosts)
-            .map(|number| SimHost::new(number, guests, services, &true_us, &swarm, &mut random))
+            .map(|number| SimHost::new(number, guests, services, true_us, &swarm, &mut random))
             .collect();
         let network = Network::new(plan.hosts, swarm.links, random.next());
         let mut world = World {
@@ -130,27 +101,19 @@ impl<'a> World<'a> {
             guests,
             workload,
             random,
-            now: Duration::ZERO,
-            true_us,
+            timeline,
+            phase: Phase::new(plan.calls),
             hosts,
             names: (0..plan.hosts).map(host::name).collect(),
             network,
-            clients: (0..plan.clients).map(|_| Client::default()).collect(),
+            clients: Clients::new(plan.clients),
             histories: BTreeMap::new(),
             invariants: Invariants::default(),
             report: Report::default(),
-            is_settling: false,
-            settled_at: Duration::ZERO,
-            begun_at: Duration::ZERO,
             origins: BTreeMap::new(),
-            looks: Vec::new(),
-            results: BTreeMap::new(),
-            denied: BTreeSet::new(),
-            effects: BTreeSet::new(),
-            events: Events::default(),
-            begun: 0,
+            looks: PendingReads::default(),
             upgrading: BTreeSet::new(),
-            story: VecDeque::new(),
+            story: Story::new(plan.story_lines_max),
         };
         // A host panic is a violation like any other, and is reported in the same way.
         let ran = catch_unwind(AssertUnwindSafe(|| {
@@ -159,13 +122,13 @@ impl<'a> World<'a> {
         }));
         let ran = ran
             .unwrap_or_else(|panic| violated(format!("a host panicked: {}", text(panic.as_ref()))));
-        world.report.virtual_time = world.now;
+        world.report.virtual_time = world.timeline.now();
         for host in 0..world.hosts.len() {
             let disk = &world.hosts[host].disk;
             let numbers = [disk.trace(), disk.operations()];
             world.trace(&numbers);
         }
-        let story = world.story.into_iter().rev().collect();
+        let story = world.story.into_lines();
         match ran {
             Ok(()) | Err(Stop::Ended) => Ok(Report {
                 story,
@@ -173,7 +136,7 @@ impl<'a> World<'a> {
             }),
             Err(Stop::Violated(what)) => Err(Box::new(Violation {
                 seed: plan.seed,
-                at: world.now,
+                at: world.timeline.now(),
                 what,
                 story,
             })),
@@ -198,32 +161,24 @@ impl<'a> World<'a> {
         }
         self.begin_faults();
         self.begin_moves();
-        self.after(WORK_MAX, SimEvent::Endless);
+        self.timeline.after(WORK_MAX, SimEvent::Endless);
     }
 
     fn work(&mut self) -> Step {
-        while let Some((at, scheduled)) = self.events.pop() {
+        while let Some((at, scheduled)) = self.timeline.pop() {
             if self.report.found_damage {
                 return Ok(());
             }
-            self.now = self.now.max(at);
-            let now_us = u64::try_from(self.now.as_micros()).unwrap_or(u64::MAX);
-            self.true_us.store(now_us, Ordering::Relaxed);
-            if !self.is_settling {
-                let idle = self.now.saturating_sub(self.begun_at);
-                let is_over =
-                    self.begun >= self.plan.calls && (idle >= PATIENCE || self.clients_are_idle());
-                // Constant faults may prevent an election or a snapshot fetch. Progress must resume
-                // once they end.
-                if is_over || idle >= STANDSTILL {
-                    self.settle_down();
-                }
+            self.timeline.advance(at);
+            let now = self.timeline.now();
+            if self.phase.advance(now, self.clients.are_idle()) {
+                self.settle_down();
             }
-            if self.is_settling && self.is_quiet() {
+            if self.phase.may_finish(now) && self.is_quiet() {
                 return self.finish();
             }
             self.happen(scheduled)?;
-            if self.now > Duration::from_secs(60 * 60 * 24) {
+            if now > Duration::from_secs(60 * 60 * 24) {
                 return violated("the simulation does not terminate");
             }
         }
@@ -231,9 +186,10 @@ impl<'a> World<'a> {
     }
 
     fn happen(&mut self, scheduled: ScheduledEvent) -> Step {
+        let now = self.timeline.now();
         match scheduled {
             ScheduledEvent::Anywhere(happening) => {
-                self.trace(&[self.now.as_micros() as u64]);
+                self.trace(&[now.as_micros() as u64]);
                 self.carry_out(happening)
             }
             ScheduledEvent::On { host, life, local } => {
@@ -241,17 +197,13 @@ impl<'a> World<'a> {
                 if life != 0 && life != state.life {
                     return Ok(());
                 }
-                if state.paused_until > self.now {
+                if state.paused_until > now {
                     let until = state.paused_until;
-                    self.events
+                    self.timeline
                         .add(until, ScheduledEvent::On { host, life, local });
                     return Ok(());
                 }
-                self.trace(&[
-                    self.now.as_micros() as u64,
-                    host as u64,
-                    self.hosts[host].life,
-                ]);
+                self.trace(&[now.as_micros() as u64, host as u64, self.hosts[host].life]);
                 match self.carry_out_on(host, local) {
                     Ok(()) => Ok(()),
                     Err(Stop::Ended) => {
@@ -264,29 +216,16 @@ impl<'a> World<'a> {
         }
     }
 
-    fn clients_are_idle(&self) -> bool {
-        self.clients.iter().all(|client| client.request.is_none())
-    }
-
-    /// Counts a call that a client starts.
-    pub(super) fn count_begun(&mut self) {
-        self.begun += 1;
-        self.begun_at = self.now;
-    }
-
     /// Ends all faults.
     fn settle_down(&mut self) {
-        self.is_settling = true;
-        self.settled_at = self.now;
         self.tell(|| "faults end".into());
         self.end_faults();
-        self.after(SETTLING_MAX, SimEvent::Overdue);
+        self.timeline.after(SETTLING_MAX, SimEvent::Overdue);
     }
 
     /// Whether the system is quiescent.
     fn is_quiet(&self) -> bool {
-        let is_early = self.now < self.settled_at + SETTLING_MIN;
-        if is_early || !self.clients_are_idle() || !self.is_complete() || !self.is_upgraded() {
+        if !self.clients.are_idle() || !self.is_complete() || !self.is_upgraded() {
             return false;
         }
         let walls = self.hosts.iter().map(|host| host.now().wall_ms);
@@ -373,47 +312,29 @@ impl<'a> World<'a> {
         Ok(())
     }
 
-    /// Schedules a global event after `time`.
-    pub(super) fn after(&mut self, time: Duration, happening: SimEvent) {
-        self.events
-            .add(self.now + time, ScheduledEvent::Anywhere(happening));
-    }
-
     /// Schedules a global event within `within_us` microseconds.
     pub(super) fn soon(&mut self, within_us: u64, happening: SimEvent) {
         let time = Duration::from_micros(1 + self.random.below(within_us));
-        self.after(time, happening);
-    }
-
-    /// Schedules an event on a host, in any incarnation.
-    pub(super) fn on(&mut self, host: usize, at: Duration, local: HostEvent) {
-        self.events.add(
-            at,
-            ScheduledEvent::On {
-                host,
-                life: 0,
-                local,
-            },
-        );
+        self.timeline.after(time, happening);
     }
 
     /// Schedules an event on a host within `within_us` microseconds, in any incarnation.
     pub(super) fn soon_on(&mut self, host: usize, within_us: u64, local: HostEvent) {
         let time = Duration::from_micros(1 + self.random.below(within_us));
-        self.on(host, self.now + time, local);
+        self.timeline.on(host, self.timeline.now() + time, local);
     }
 
     /// Schedules an event on a host, unless the host crashes first.
     pub(super) fn alive(&mut self, host: usize, at: Duration, local: HostEvent) {
         let life = self.hosts[host].life;
-        self.events
+        self.timeline
             .add(at, ScheduledEvent::On { host, life, local });
     }
 
     /// Schedules an event on a host within `within_us` microseconds, unless the host crashes first.
     pub(super) fn soon_alive(&mut self, host: usize, within_us: u64, local: HostEvent) {
         let time = Duration::from_micros(1 + self.random.below(within_us));
-        self.alive(host, self.now + time, local);
+        self.alive(host, self.timeline.now() + time, local);
     }
 
     /// Hashes numbers into the trace.
@@ -426,27 +347,18 @@ impl<'a> World<'a> {
 
     /// Adds a line to the event log.
     pub(super) fn tell(&mut self, line: impl FnOnce() -> String) {
-        let max = self.plan.story_lines_max;
-        if max > 0 {
-            if self.story.len() == max {
-                self.story.pop_front();
-            }
-            let now = self.now.as_micros();
-            self.story.push_back(format!(
-                "{:>10}.{:03} ms  {}",
-                now / 1000,
-                now % 1000,
-                line()
-            ));
-        }
+        self.story.add(self.timeline.now(), line);
     }
 
     /// Adds a line about a host to the event log.
     pub(super) fn tell_of(&mut self, host: usize, line: impl FnOnce() -> String) {
-        if self.plan.story_lines_max > 0 {
-            let name = self.names[host].clone();
-            self.tell(|| format!("{name}: {}", line()));
-        }
+        let line = || format!("{}: {}", self.names[host], line());
+        self.story.add(self.timeline.now(), line);
+    }
+
+    /// Returns the IDs of all groups.
+    pub(super) fn groups(&self) -> Vec<GroupId> {
+        self.histories.keys().copied().collect()
     }
 
     /// Picks a random host.

@@ -5,13 +5,14 @@ pub(crate) mod disk_usage;
 pub(crate) mod durable;
 pub(crate) mod entries;
 mod leaders;
+mod outcomes;
 pub(crate) mod slices;
 mod votes;
 
 use bookshop_config::HostName;
 use bookshop_storage::state::GroupId;
 
-/// The invariants that depend only on what replicas send and store.
+/// The invariants that depend only on what replicas send and store, and on what clients receive.
 #[derive(Default)]
 pub(crate) struct Invariants {
     /// Durability.
@@ -20,6 +21,8 @@ pub(crate) struct Invariants {
     pub entries: entries::Entries,
     /// At most one leader per term.
     pub leaders: leaders::Leaders,
+    /// Responses match the calls' effects.
+    pub outcomes: outcomes::Outcomes,
     /// At most one vote per replica and term.
     pub promises: votes::VoteHistory,
 }
