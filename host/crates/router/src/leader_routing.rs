@@ -18,13 +18,17 @@ use bookshop_services::group::GroupHandle;
 use bookshop_services::version::Version;
 use bookshop_services::waits::{RETRY_AFTER, WaiterSlot};
 use bookshop_services::{Slot, not_running};
-use bookshop_transport::outgoing::leader_calls::{AttemptOutcome, EncodedCommand};
+use bookshop_transport::outgoing::leader_calls::{AttemptOutcome, EncodedCommand, LeaderWatch};
 use bookshop_types::interface::FunctionName;
 use bookshop_types::slice::Slice;
 use bookshop_values::payload::Payload;
+use search::{Expiry, LeaderSearch, Target};
+use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Duration;
 use wasmtime::component::Val;
+
+mod search;
 
 /// Maximum calls per thread that wait for a leader or a read index: twice the capacity of one
 /// connection. More would only prolong an election for the calls that are already waiting.
@@ -32,38 +36,6 @@ const UNDECIDED_MAX: u32 = 4096;
 /// The polling interval of calls that wait for a leader. Some changes, such as a host coming back
 /// up, produce no event.
 const LOOK: Duration = Duration::from_millis(10);
-
-/// The destination of a command.
-#[derive(Debug, PartialEq, Eq)]
-enum Target {
-    /// The replica on this host.
-    Here,
-    /// Another host.
-    Peer(usize),
-    /// No destination until something changes.
-    Nobody,
-}
-
-/// Chooses a command's destination. `serves_here` means that the local replica accepts commands.
-/// `leader` returns the leader's host if it is reachable. `others` returns hosts that may know the
-/// leader, and is used only if this host has no replica. No host is tried twice without a pause, so
-/// redirects cannot loop.
-fn choose(
-    own: usize,
-    serves_here: bool,
-    leader: impl FnOnce() -> Option<usize>,
-    others: impl FnOnce() -> Vec<usize>,
-    asked: &[usize],
-) -> Target {
-    let is_new = |index: &usize| !asked.contains(index);
-    if serves_here && is_new(&own) {
-        return Target::Here;
-    }
-    leader()
-        .filter(is_new)
-        .or_else(|| others().into_iter().find(is_new))
-        .map_or(Target::Nobody, Target::Peer)
-}
 
 impl Router {
     /// Executes a command on the leader.
@@ -126,8 +98,9 @@ impl Router {
         } = called;
         let prepared = EncodedCommand::new(slot, Arc::clone(&types), &arguments)?;
         let mut arguments = Some(arguments);
-        let (mut asked, mut last, mut was_maybe_executed) = (Vec::new(), None, false);
-        let (mut place, mut met_move) = (None, false);
+        let mut search = LeaderSearch::default();
+        // Taken at the first pause, and held until the call ends.
+        let mut place = None;
         loop {
             // Locate it on every attempt, because the slice may have moved.
             let partition = slot.locate(slice);
@@ -141,9 +114,8 @@ impl Router {
                 Some(_) | None => self.outgoing.others(slot, &envelope),
             };
             let own = self.outgoing.own();
-            let attempted = match (choose(own, serves_here, leader, others, &asked), group) {
+            let attempted = match (search.choose(own, serves_here, leader, others), group) {
                 (Target::Here, Some(group)) => {
-                    asked.push(own);
                     if slot.running().is_none() {
                         return Err(not_running(slot));
                     }
@@ -166,58 +138,52 @@ impl Router {
                     }
                 }
                 (Target::Peer(index), _) => {
-                    asked.push(index);
                     self.outgoing
                         .ask_to_lead(index, slot, &prepared, &envelope, started, &watching)
                         .await
                 }
                 (Target::Here | Target::Nobody, _) => {
-                    asked.clear();
+                    search.pause();
                     if place.is_none() {
                         place = Some(self.undecided(slot)?);
                     }
-                    let clock = self.os.clock.as_ref();
-                    let change = async {
-                        tokio::select! {
-                            () = watching.changed() => {}
-                            () = sleep(clock, LOOK) => {}
-                        }
-                    };
-                    match timeout_at(clock, envelope.deadline, change).await {
-                        Ok(()) => continue,
-                        Err(Elapsed)
-                            if met_move
-                                && !was_maybe_executed
-                                && watching.lead().leader.is_some() =>
-                        {
-                            return Err(unmoved(slot));
-                        }
-                        Err(Elapsed) => {
-                            return Err(self.outgoing.leaderless(
-                                slot,
-                                last.as_ref(),
-                                was_maybe_executed,
-                            ));
-                        }
-                    }
+                    self.await_change(slot, &search, &mut watching, envelope.deadline)
+                        .await?;
+                    continue;
                 }
             };
-            match attempted {
-                AttemptOutcome::Done(values) => return Ok(values),
-                AttemptOutcome::Failed(error) => {
-                    return Err(error.after_attempt(was_maybe_executed));
-                }
-                AttemptOutcome::Again {
-                    error,
-                    maybe_executed,
-                } => {
-                    was_maybe_executed |= maybe_executed;
-                    met_move |= matches!(error, CallError::Redirected { .. })
-                        && may_move(slot, partition, slice);
-                    last = Some(error);
-                }
+            let may_move = || may_move(slot, partition, slice);
+            if let ControlFlow::Break(result) = search.record(attempted, may_move) {
+                return result;
             }
         }
+    }
+
+    /// Waits until another attempt is worthwhile, or fails the search at its deadline.
+    async fn await_change(
+        &self,
+        slot: &Slot,
+        search: &LeaderSearch,
+        watching: &mut LeaderWatch<'_>,
+        deadline: Duration,
+    ) -> Result<(), CallError> {
+        let clock = self.os.clock.as_ref();
+        let change = async {
+            tokio::select! {
+                () = watching.changed() => {}
+                () = sleep(clock, LOOK) => {}
+            }
+        };
+        let changed = timeout_at(clock, deadline, change).await;
+        changed.map_err(
+            |Elapsed| match search.expiry(|| watching.lead().leader.is_some()) {
+                Expiry::Unmoved => unmoved(slot),
+                Expiry::Leaderless {
+                    last_error,
+                    maybe_executed,
+                } => self.outgoing.leaderless(slot, last_error, maybe_executed),
+            },
+        )
     }
 
     async fn execute_here(

@@ -28,43 +28,6 @@ use std::path::Path;
 use tokio::sync::watch;
 use wasmtime::component::Component;
 
-const OWN: usize = 0;
-const BETA: usize = 1;
-const GAMMA: usize = 2;
-
-#[track_caller]
-fn check(serves_here: bool, leader: Option<usize>, asked: &[usize], expected: Target) {
-    let chosen = choose(OWN, serves_here, || leader, Vec::new, asked);
-    assert_eq!(chosen, expected);
-}
-
-#[test]
-fn a_command_goes_to_the_leader_and_waits_where_there_is_none() {
-    check(true, Some(OWN), &[], Target::Here);
-    check(true, None, &[], Target::Here);
-    check(false, Some(GAMMA), &[], Target::Peer(GAMMA));
-    check(false, None, &[], Target::Nobody);
-}
-
-#[test]
-fn nobody_is_asked_twice_without_a_pause() {
-    check(true, None, &[OWN], Target::Nobody);
-    check(true, Some(BETA), &[OWN], Target::Peer(BETA));
-    check(false, Some(BETA), &[BETA], Target::Nobody);
-    check(false, Some(GAMMA), &[BETA], Target::Peer(GAMMA));
-    check(false, Some(BETA), &[BETA, GAMMA], Target::Nobody);
-}
-
-#[test]
-fn where_there_is_no_replica_any_host_that_has_one_may_know() {
-    let choose =
-        |leader, asked: &[usize]| choose(OWN, false, || leader, || vec![GAMMA, BETA], asked);
-    assert_eq!(choose(Some(BETA), &[]), Target::Peer(BETA));
-    assert_eq!(choose(None, &[]), Target::Peer(GAMMA));
-    assert_eq!(choose(None, &[GAMMA]), Target::Peer(BETA));
-    assert_eq!(choose(None, &[GAMMA, BETA]), Target::Nobody);
-}
-
 /// A service whose function takes an integer. The test plays the part of its local replica.
 struct Scene {
     router: Arc<Router>,
