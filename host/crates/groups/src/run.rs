@@ -1,12 +1,12 @@
-//! Runs one job of a group on its service's component and returns the outcome. Shared by production
-//! and the simulator.
+//! Prepares one job of a group, runs it on its service's component and returns the outcome. Shared
+//! by production and the simulator.
 
 use bookshop_call::call_error::CallError;
 use bookshop_call::dispatch::Dispatch;
 use bookshop_call::envelope::Envelope;
 use bookshop_call::signature::Signature;
-use bookshop_replica::event::Outcome;
-use bookshop_replica::keyspace::{KeyHash, Meta};
+use bookshop_replica::event::{CommandId, Job, Outcome};
+use bookshop_replica::keyspace::{KeyHash, MessageId, Meta};
 use bookshop_replica::sessions::{SessionKey, StoredResult};
 use bookshop_replica::transaction::{CallTransaction, Effects};
 use bookshop_services::pool;
@@ -17,10 +17,10 @@ use std::sync::Arc;
 use wasmtime::component::Val;
 
 /// The interface that the host calls when a timer fires.
-pub(crate) const TIMER_HANDLER: &str = "bookshop:platform/timer-handler@0.1";
+const TIMER_HANDLER: &str = "bookshop:platform/timer-handler@0.1";
 const ON_TIMER: &str = "on-timer";
 /// The interface that the host calls with the result of an outbox message.
-pub const OUTBOX_HANDLER: &str = "bookshop:platform/outbox-handler@0.1";
+const OUTBOX_HANDLER: &str = "bookshop:platform/outbox-handler@0.1";
 const ON_REPLY: &str = "on-reply";
 
 /// A function call with all its inputs.
@@ -40,8 +40,7 @@ pub struct Call {
 
 impl Call {
     /// Builds the call to a timer handler.
-    #[must_use]
-    pub fn timer(key: String, payload: &[u8], envelope: Envelope) -> Self {
+    fn timer(key: String, payload: &[u8], envelope: Envelope) -> Self {
         let payload = payload.iter().copied().map(Val::U8).collect();
         Self::handler(
             TIMER_HANDLER,
@@ -52,8 +51,7 @@ impl Call {
     }
 
     /// Builds the call that passes a message's result to the outbox handler.
-    #[must_use]
-    pub fn reply(tag: String, reply: &Result<String, CallError>, envelope: Envelope) -> Self {
+    fn reply(tag: String, reply: &Result<String, CallError>, envelope: Envelope) -> Self {
         let reply = match reply {
             Ok(json) => Ok(Some(Box::new(Val::String(json.clone())))),
             Err(error) => Err(Some(Box::new(error.to_value()))),
@@ -76,6 +74,46 @@ impl Call {
             envelope,
             types: None,
             keeps_answer: false,
+        }
+    }
+}
+
+/// The reason that a job makes no call.
+pub enum NoCall {
+    /// The component has no outbox handler. The job's outcome is [`unchanged`].
+    Unhandled,
+    /// The job's command or reply is no longer available.
+    InputMissing,
+}
+
+/// Builds the call that a job makes on `version`.
+///
+/// `command` builds a waiting command's call from its ID and [`Call::keeps_answer`]. `reply`
+/// fetches a message's result, even if no handler exists, so that the caller can release it.
+/// `envelope` draws entropy, so it is called only if a handler runs.
+///
+/// # Errors
+/// The job makes no call.
+pub fn prepare(
+    job: Job,
+    version: &Version,
+    command: impl FnOnce(CommandId, bool) -> Option<Call>,
+    reply: impl FnOnce(MessageId) -> Option<Result<String, CallError>>,
+    envelope: impl FnOnce() -> Envelope,
+) -> Result<Call, NoCall> {
+    match job {
+        Job::Command { id, keeps_answer } => command(id, keeps_answer).ok_or(NoCall::InputMissing),
+        Job::Timer { key, payload } => Ok(Call::timer(key, &payload, envelope())),
+        Job::Reply { id, tag } => {
+            let reply = reply(id);
+            if !version.handles(OUTBOX_HANDLER) {
+                return Err(NoCall::Unhandled);
+            }
+            Ok(Call::reply(
+                tag,
+                &reply.ok_or(NoCall::InputMissing)?,
+                envelope(),
+            ))
         }
     }
 }

@@ -11,7 +11,7 @@ use bookshop_call::call_error::CallError;
 use bookshop_call::dispatch::Dispatch;
 use bookshop_call::envelope::Envelope;
 use bookshop_config::GroupName;
-use bookshop_groups::run::{self, Call};
+use bookshop_groups::run::{self, Call, NoCall};
 use bookshop_os::Os;
 use bookshop_replica::event::{CommandId, Event, Job, Outcome};
 use bookshop_replica::keyspace::Meta;
@@ -197,54 +197,54 @@ impl World<'_> {
             .storage_bytes(GroupName::service_of(&replica.name));
         let storage_bytes = drawn.unwrap_or(slot.service.config.limits.storage_bytes);
         let work = CallTransaction::new(view, meta, time_ms, storage_bytes, Access::Write);
-        let mut key = None;
-        let mut types = None;
-        let (cause, call) = match job {
-            Job::Command { id, keeps_answer } => {
+        let (cause, key, types) = match &job {
+            Job::Command { id, .. } => {
                 let seen = replica.member.group().last_index();
                 let known = (seen <= replica.applied).then(|| history?.1.term(seen));
                 let term = known.flatten().unwrap_or(replica.member.standing().term);
-                let Some(pending) = replica.commands.get_mut(&id) else {
+                let Some(pending) = replica.commands.get_mut(id) else {
                     return violated("a command is running without a waiting caller");
                 };
-                ran.command = Some(id);
-                key = pending.key;
-                types = Some(Arc::clone(&pending.types));
+                ran.command = Some(*id);
                 pending.seen = (seen, term);
-                let caller = pending.from.caller(self.workload);
-                let call = Call {
-                    function: Arc::clone(&pending.types.name),
-                    arguments: pending.arguments.clone(),
-                    envelope: envelope(&os, caller, pending.key_text.as_deref()),
-                    types: Some(Arc::clone(&pending.types.signature)),
-                    keeps_answer,
-                };
-                (pending.cause.clone(), call)
+                (
+                    pending.cause.clone(),
+                    pending.key,
+                    Some(Arc::clone(&pending.types)),
+                )
             }
-            Job::Timer { key, payload } => {
-                let call = Call::timer(key.clone(), &payload, envelope(&os, CALLER, None));
-                (Cause::Timer(key, meta.slice), call)
-            }
-            Job::Reply { id, tag } if !version.handles(run::OUTBOX_HANDLER) => {
-                ran.outcome = run::unchanged(meta);
-                ran.origin = Some(Origin {
-                    cause: Cause::Reply { id, tag },
-                    key: None,
-                    result: Value::Null,
-                });
-                return Ok(ran);
-            }
+            Job::Timer { key, .. } => (Cause::Timer(key.clone(), meta.slice), None, None),
             Job::Reply { id, tag } => {
-                let Some(reply) = replica.replies.get(&id) else {
-                    return violated(format!(
-                        "the reply handler runs for message {id:?}, which has no response"
-                    ));
-                };
-                let call = Call::reply(tag.clone(), reply, envelope(&os, CALLER, None));
-                (Cause::Reply { id, tag }, call)
+                let (id, tag) = (*id, tag.clone());
+                (Cause::Reply { id, tag }, None, None)
             }
         };
-        match block(run::run(&version, &call, work, dispatch))? {
+        let command = |id, keeps_answer| {
+            let pending = replica.commands.get(&id)?;
+            let caller = pending.from.caller(self.workload);
+            Some(Call {
+                function: Arc::clone(&pending.types.name),
+                arguments: pending.arguments.clone(),
+                envelope: envelope(&os, caller, pending.key_text.as_deref()),
+                types: Some(Arc::clone(&pending.types.signature)),
+                keeps_answer,
+            })
+        };
+        let reply = |id| replica.replies.get(&id).cloned();
+        let prepared = run::prepare(job, &version, command, reply, || {
+            envelope(&os, CALLER, None)
+        });
+        let ended = match (prepared, &cause) {
+            (Ok(call), _) => block(run::run(&version, &call, work, dispatch))?,
+            (Err(NoCall::Unhandled), _) => Ok((Vec::new(), run::unchanged(meta))),
+            (Err(NoCall::InputMissing), Cause::Reply { id, .. }) => {
+                return violated(format!(
+                    "the reply handler runs for message {id:?}, which has no response"
+                ));
+            }
+            (Err(NoCall::InputMissing), _) => unreachable!("the command was found above"),
+        };
+        match ended {
             Ok((results, outcome)) => {
                 let result = types.map_or(Value::Null, |types| result(&types, &results));
                 ran.origin = Some(Origin { cause, key, result });

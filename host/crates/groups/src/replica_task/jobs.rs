@@ -1,7 +1,7 @@
 //! Runs a group's commands and handlers, and sends results to their callers.
 
 use super::{FinishedJob, PendingCommand, ReplicaTask, refuse};
-use crate::run::{self, Call};
+use crate::run::{self, Call, NoCall};
 use bookshop_call::call_error::CallError;
 use bookshop_call::envelope::Envelope;
 use bookshop_os::clock::timeout_at;
@@ -147,39 +147,31 @@ impl ReplicaTask {
         let limits = &slot.service.config.limits;
         let work = CallTransaction::new(view, meta, time_ms, limits.storage_bytes, Access::Write);
         let deadline = self.parts.os.clock.monotonic().saturating_add(limits.time);
-        let (command, call) = match job {
-            Job::Command { id, keeps_answer } => {
-                let Some(waiting) = self.commands.get_mut(&id) else {
-                    return failed;
-                };
-                if waiting.command.reply.is_closed() {
-                    self.commands.remove(&id);
-                    return failed;
-                }
-                let call = Call {
-                    function: Arc::clone(&waiting.command.function),
-                    arguments: std::mem::take(&mut waiting.command.arguments),
-                    envelope: waiting.command.envelope.clone(),
-                    types: waiting.types.clone(),
-                    keeps_answer,
-                };
-                (Some(id), call)
+        let mut command = None;
+        let command_call = |id, keeps_answer| {
+            let waiting = self.commands.get_mut(&id)?;
+            if waiting.command.reply.is_closed() {
+                self.commands.remove(&id);
+                return None;
             }
-            Job::Timer { key, payload } => {
-                (None, Call::timer(key, &payload, self.envelope(deadline)))
-            }
-            Job::Reply { id, .. } if !version.handles(run::OUTBOX_HANDLER) => {
-                self.replies.remove(&id);
-                return Some(Event::Ran(run::unchanged(meta)));
-            }
-            Job::Reply { id, tag } => {
-                // Removing the reply is safe: if the handler must run again, the message is resent
-                // and yields the same result.
-                let Some(reply) = self.replies.remove(&id) else {
-                    return failed;
-                };
-                (None, Call::reply(tag, &reply, self.envelope(deadline)))
-            }
+            command = Some(id);
+            Some(Call {
+                function: Arc::clone(&waiting.command.function),
+                arguments: std::mem::take(&mut waiting.command.arguments),
+                envelope: waiting.command.envelope.clone(),
+                types: waiting.types.clone(),
+                keeps_answer,
+            })
+        };
+        // Removing the reply is safe: if the handler must run again, the message is resent and
+        // yields the same result.
+        let reply = |id| self.replies.remove(&id);
+        let (entropy, hops_max) = (self.parts.os.entropy.as_ref(), self.parts.hops_max);
+        let envelope = || Envelope::enter(entropy, &HANDLER_CALLER.into(), deadline, hops_max);
+        let call = match run::prepare(job, &version, command_call, reply, envelope) {
+            Ok(call) => call,
+            Err(NoCall::Unhandled) => return Some(Event::Ran(run::unchanged(meta))),
+            Err(NoCall::InputMissing) => return failed,
         };
         let deadline = call.envelope.deadline;
         let name = slot.service.name.to_string();
@@ -203,15 +195,6 @@ impl ReplicaTask {
             }
         }));
         None
-    }
-
-    fn envelope(&self, deadline: Duration) -> Envelope {
-        Envelope::enter(
-            self.parts.os.entropy.as_ref(),
-            &HANDLER_CALLER.into(),
-            deadline,
-            self.parts.hops_max,
-        )
     }
 
     pub(super) fn answer(&mut self, id: CommandId, answer: CommandResponse) {
