@@ -150,7 +150,7 @@ async fn until_member(parts: &mut TaskDependencies) -> Result<Identity, Stopped>
         let is_slow = is_removed || rounds >= QUICK_ROUNDS;
         if let Some(reason) = reason.as_ref().filter(|_| is_slow && reason != logged) {
             let line = format!("the replica of {} is waiting: {reason}", parts.name);
-            parts.log.warn(None, &line);
+            parts.group_log().warn(None, &line);
             logged = Some(reason.clone());
         }
         parts.discovery.set_waiting(&parts.name, reason);
@@ -270,7 +270,7 @@ async fn join(
             let (name, number) = (&parts.name, founding::number(id));
             let line =
                 format!("{name} joins its group as replica {number}, and catches up from {leader}");
-            parts.log.info(None, &line);
+            parts.group_log().with("leader", leader).info(None, &line);
             Ok(id)
         }
         Some(Reply::Joined(Err(reason))) => Err(format!(
@@ -336,7 +336,7 @@ async fn delete(parts: &mut TaskDependencies, reason: &str) -> Result<(), Stoppe
     if had_state {
         step_aside(parts);
         let line = format!("deleted the replica of {}: {reason}", parts.name);
-        parts.log.info(None, &line);
+        parts.group_log().info(None, &line);
         // A checkpoint frees the deleted pages. If the queue is full, one is about to run anyway.
         let _ = parts.checkpoints.try_send(oneshot::channel().0);
     }

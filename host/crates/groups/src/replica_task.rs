@@ -317,7 +317,7 @@ impl ReplicaTask {
             }
             Output::Fetch { from, at } => self.fetch(from, at),
             Output::Standing(standing) => self.on_role_change(standing),
-            Output::Failed(reason) => self.parts.log.warn(
+            Output::Failed(reason) => self.parts.group_log().warn(
                 None,
                 &format!(
                     "the Raft instance of {} failed and is being restarted: {reason}",
@@ -384,7 +384,11 @@ impl ReplicaTask {
         if standing.serves && standing.has_others && !self.parts.standing.borrow().serves {
             let (name, term) = (&self.parts.name, standing.term);
             let line = format!("became the leader of {name} in term {term}");
-            self.parts.log.info(None, &line);
+            self.parts
+                .group_log()
+                .with("term", term)
+                .with("leader", &self.parts.host)
+                .info(None, &line);
         }
         self.parts.standing.send_replace(standing);
     }

@@ -105,7 +105,10 @@ impl LeaderBalancer {
                     let line = format!(
                         "transferred leadership of {name} to {host} to balance the leaders"
                     );
-                    self.log.info(Some(&slot.service.name), &line);
+                    self.log
+                        .with("group", &name)
+                        .with("leader", &host)
+                        .info(Some(&slot.service.name), &line);
                 }
                 return;
             }

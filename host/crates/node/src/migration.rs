@@ -81,7 +81,9 @@ impl Migrator {
                     if now >= *at {
                         *at = now.saturating_add(HAND_OVER);
                         let line = format!("{stuck}; transferring leadership to another replica");
-                        self.log.warn(Some(&slot.service.name), &line);
+                        self.log
+                            .with("version", version.ordinal)
+                            .warn(Some(&slot.service.name), &line);
                         // Another replica's version may be able to use the state. Without another
                         // replica, this one waits for its component to be replaced.
                         let _ = group.hand_over().await;
@@ -128,7 +130,9 @@ impl Migrator {
         }
         if is_migrated {
             let line = "its state was migrated to the running version";
-            self.log.info(Some(&slot.service.name), line);
+            self.log
+                .with("version", version.ordinal)
+                .info(Some(&slot.service.name), line);
         }
         Ok(())
     }

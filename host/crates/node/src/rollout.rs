@@ -130,7 +130,9 @@ impl Rollout {
                             "cannot follow the cluster's state; continuing with revision {}: {problem}",
                             self.taken.taken.revision()
                         );
-                        self.log.warn(None, &line);
+                        self.log
+                            .with("revision", self.taken.taken.revision())
+                            .warn(None, &line);
                         self.publish_obstacle(Some(problem.clone()));
                         said = problem;
                     }
@@ -151,7 +153,7 @@ impl Rollout {
             let line = format!(
                 "runs revision {revision} of the cluster file, which differs from {file}: `bookshop-host apply {file}` makes that file active"
             );
-            self.log.info(None, &line);
+            self.log.with("revision", revision).info(None, &line);
         }
     }
 
@@ -281,7 +283,7 @@ impl Rollout {
                 "revision {revision} of the cluster file no longer has the host {0}: stop this host (`bookshop-host stop-host {0}`)",
                 self.host
             );
-            self.log.warn(None, &line);
+            self.log.with("revision", revision).warn(None, &line);
             self.publish_obstacle(Some(line));
             return Ok(());
         }
@@ -320,7 +322,7 @@ impl Rollout {
         let line = format!(
             "is ready for revision {revision} of the cluster file, and is waiting for its turn"
         );
-        self.log.info(None, &line);
+        self.log.with("revision", revision).info(None, &line);
         let (swapped, next_form) = match &step {
             Step::Swap {
                 service, component, ..
@@ -374,7 +376,7 @@ impl Rollout {
             "cannot run revision {} of the cluster file: {reason}",
             value.revision
         );
-        self.log.error(None, &line);
+        self.log.with("revision", value.revision).error(None, &line);
         self.taken.taken.try_out(value, HealthBaseline::default());
         self.taken.taken.fail(reason);
         Ok(self.taken.write()?)

@@ -443,12 +443,13 @@ impl SupervisorTask {
             Ok(Some(version)) => {
                 self.retries.remove(&id);
                 let digest = short_digest(&version.digest).to_owned();
-                let version = Arc::new(version);
+                let (ordinal, version) = (version.ordinal, Arc::new(version));
                 slot.set(State::Running(Arc::clone(&version)));
                 if version.run.is_some() {
                     slot.daemon.run(version);
                 }
-                self.options.log.info(
+                let line = self.options.log.with("version", ordinal);
+                line.with("digest", &digest).info(
                     Some(&slot.service.name),
                     &format!("running, sha256 {digest}"),
                 );

@@ -7,6 +7,7 @@
 #![warn(unreachable_pub)]
 
 use bookshop_os::{Clock, console, json_stderr};
+use std::fmt::Display;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -100,6 +101,12 @@ impl Log {
         self.line_with(level, service, message, Fields::default());
     }
 
+    /// Starts a line that has a structured field.
+    pub fn with(&self, name: &'static str, value: impl Display) -> Line<'_> {
+        let fields = Fields::default().with(name, value);
+        Line { log: self, fields }
+    }
+
     /// Logs one line with structured fields. Control characters and bidirectional marks are
     /// escaped, so a guest cannot forge lines or control the terminal. Customer and payment data is
     /// [`masked`].
@@ -128,6 +135,42 @@ impl Log {
     /// Locks the ring of retained lines.
     pub fn lock(&self) -> std::sync::MutexGuard<'_, LogRing> {
         self.0.ring.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// A host's log line that has fields but no message yet.
+///
+/// Operators filter by field, so all lines use the same names: `group`, `term`, `leader`, `peer`,
+/// `revision`, `version` (the number on this host) and `digest` (the short form).
+#[must_use = "a line is logged only once it has a message"]
+pub struct Line<'a> {
+    log: &'a Log,
+    fields: Fields,
+}
+
+impl Line<'_> {
+    /// Adds a field.
+    pub fn with(mut self, name: &'static str, value: impl Display) -> Self {
+        self.fields = self.fields.with(name, value);
+        self
+    }
+
+    /// Logs the line like [`Log::info`].
+    pub fn info(self, service: Option<&str>, message: &str) {
+        self.log
+            .line_with(Level::Info, service, message, self.fields);
+    }
+
+    /// Logs the line like [`Log::warn`].
+    pub fn warn(self, service: Option<&str>, message: &str) {
+        self.log
+            .line_with(Level::Warn, service, message, self.fields);
+    }
+
+    /// Logs the line like [`Log::error`].
+    pub fn error(self, service: Option<&str>, message: &str) {
+        self.log
+            .line_with(Level::Error, service, message, self.fields);
     }
 }
 
@@ -242,6 +285,17 @@ impl ServiceLog {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn fields_leave_the_message_unchanged() {
+        let log = Log::silent("alpha", bookshop_os::Os::real().clock);
+        log.with("group", "orders")
+            .with("term", 3)
+            .warn(None, "text");
+        let lines = log.lock().last(1, |_| true);
+        assert_eq!((lines[0].level, &*lines[0].message), (Level::Warn, "text"));
+        assert_eq!(lines[0].fields.to_string(), "group=orders term=3");
+    }
 
     #[test]
     fn a_card_number_at_the_end_of_a_truncated_line_is_masked() {

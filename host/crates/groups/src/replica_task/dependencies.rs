@@ -17,7 +17,7 @@ use bookshop_services::group::fetch_progress::FetchProgress;
 use bookshop_services::group::read_barrier::Readers;
 use bookshop_services::group::{CheckpointRequest, Request, StateHealth};
 use bookshop_storage::state::{GroupId, Store};
-use bookshop_telemetry::Log;
+use bookshop_telemetry::{Line, Log};
 use std::sync::Arc;
 use tokio::sync::{mpsc, watch};
 /// The channels and resources that a group's task uses.
@@ -78,4 +78,11 @@ pub struct TaskDependencies {
     pub hops_max: u8,
     /// Access to the operating system.
     pub os: Os,
+}
+
+impl TaskDependencies {
+    /// Starts a log line about this group.
+    pub(crate) fn group_log(&self) -> Line<'_> {
+        self.log.with("group", &self.name)
+    }
 }

@@ -83,7 +83,7 @@ impl ReplicaTask {
                 told.founding(),
                 own.founding()
             );
-            self.parts.log.error(None, &line);
+            self.parts.group_log().with("peer", host).error(None, &line);
         }
         note_conflict(&mut self.parts, host, is_foreign);
         if !is_removed && told.has_lost(&own) {
@@ -155,7 +155,7 @@ impl ReplicaTask {
                 let line = format!(
                     "DIVERGED: the state of {name} on this host as of entry {index} differs from that of a majority of its replicas; it is being discarded and fetched again. Check for a faulty disk or memory, and see `bookshop-host logs host` for the preceding period"
                 );
-                self.parts.log.error(None, &line);
+                self.parts.group_log().error(None, &line);
                 self.leaves(&what);
             }
             Verdict::OthersDiffer(wrong) if index > self.comparing.said => {
@@ -169,7 +169,7 @@ impl ReplicaTask {
                     "DIVERGED: the state of {name} on {} as of entry {index} differs from that of a majority of its replicas",
                     hosts.join(", ")
                 );
-                self.parts.log.error(None, &line);
+                self.parts.group_log().error(None, &line);
             }
             Verdict::Unclear => {
                 let now = self.parts.os.clock.monotonic();
@@ -197,7 +197,7 @@ impl ReplicaTask {
             "DIVERGED: in {}, {what}; no action is taken",
             self.parts.name
         );
-        self.parts.log.error(None, &line);
+        self.parts.group_log().error(None, &line);
         self.alarm(Some(&what));
     }
 

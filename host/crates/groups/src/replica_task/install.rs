@@ -16,7 +16,7 @@ impl ReplicaTask {
         let Some(asking) = self.parts.asking.clone() else {
             return;
         };
-        self.parts.log.info(
+        self.parts.group_log().with("peer", &from).info(
             None,
             &format!(
                 "{} is too far behind to catch up from the log: fetching a snapshot as of entry {} from {from}",
@@ -52,7 +52,7 @@ impl ReplicaTask {
                     "cannot fetch a snapshot of {}: {reason}; retrying",
                     self.parts.name
                 );
-                self.parts.log.warn(None, &line);
+                self.parts.group_log().warn(None, &line);
                 Ok(self.step(Input::NotFetched)?)
             }
         }
@@ -131,7 +131,7 @@ impl ReplicaTask {
                     "{} installed a snapshot as of entry {}, and follows the log from there",
                     self.parts.name, at.index
                 );
-                self.parts.log.info(None, &line);
+                self.parts.group_log().info(None, &line);
             }
             (staging, Err(StoreError::Full { .. })) => {
                 self.snapshot.postpone(at, staging, self.now().monotonic);

@@ -181,7 +181,7 @@ impl ReplicaTask {
             let _ = reply.send(Err(reason));
             return Ok(());
         }
-        self.parts.log.info(
+        self.parts.group_log().with("peer", &host).info(
             None,
             &format!(
                 "{host} has no state of {}: it gets a new replica",
@@ -314,7 +314,7 @@ impl ReplicaTask {
                 "the configuration no longer places {} on {host}: removing its replica",
                 self.parts.name
             );
-            self.parts.log.info(None, &line);
+            self.parts.group_log().with("peer", &host).info(None, &line);
             self.step(Input::Change(change))?;
         }
         Ok(())

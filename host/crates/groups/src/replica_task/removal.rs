@@ -22,7 +22,7 @@ impl ReplicaTask {
             self.parts.name,
             founding::number(self.member.id())
         );
-        self.parts.log.warn(None, &line);
+        self.parts.group_log().warn(None, &line);
     }
 
     /// Returns whether the replica can leave now. A leader first tries to transfer leadership. If

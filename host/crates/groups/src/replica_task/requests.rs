@@ -28,7 +28,7 @@ impl ReplicaTask {
                     },
                 );
             }
-            Err(error) => self.parts.log.warn(
+            Err(error) => self.parts.group_log().with("peer", to).warn(
                 None,
                 &format!(
                     "dropped a message from {} to {to}: {error}",
@@ -47,7 +47,7 @@ impl ReplicaTask {
                 Err(error) => {
                     let name = &self.parts.name;
                     let line = format!("dropped a message from {from} for {name}: {error}");
-                    self.parts.log.warn(None, &line);
+                    self.parts.group_log().with("peer", &from).warn(None, &line);
                     Ok(())
                 }
             },

@@ -30,7 +30,9 @@ impl Rollout {
             let share = Some((pinned, canary.percent));
             if let Err(error) = self.supervisor.canary(&component.service, share).await {
                 let line = format!("its canary gets no calls on this host: {}", chain(&error));
-                self.log.warn(Some(&component.service), &line);
+                self.log
+                    .with("digest", short_digest(canary.digest.as_str()))
+                    .warn(Some(&component.service), &line);
             }
         }
     }
@@ -72,7 +74,10 @@ impl Rollout {
             };
             let service = slot.service.name.to_string();
             let line = format!("the canary {} is withdrawn: {reason}", short_digest(digest));
-            self.log.warn(Some(&service), &line);
+            self.log
+                .with("digest", short_digest(digest))
+                .with("version", canary.version.ordinal)
+                .warn(Some(&service), &line);
             // This fails only if the host is stopping.
             let _ = self.supervisor.canary(&service, None).await;
             progress.is_withdrawn.insert(digest.clone(), reason);

@@ -64,7 +64,7 @@ impl Rollout {
                     "stopped waiting for {} to be ready for revision {revision}",
                     missing.join(", ")
                 );
-                self.log.warn(None, &line);
+                self.log.with("revision", revision).warn(None, &line);
                 return Ok(true);
             }
             sleep(clock, TURN_POLL).await;
@@ -83,7 +83,10 @@ impl Rollout {
             "stays on revision {}, because {host} could not run revision {revision}",
             self.taken.taken.revision()
         );
-        self.log.warn(None, &line);
+        self.log
+            .with("revision", revision)
+            .with("peer", host)
+            .warn(None, &line);
         self.publish_obstacle(Some(format!("{host} cannot run it")));
     }
 

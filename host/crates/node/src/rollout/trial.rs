@@ -47,7 +47,7 @@ impl Rollout {
         match reason {
             None => {
                 self.taken.taken.settle(trial.value);
-                self.log.info(
+                self.log.with("revision", revision).info(
                     None,
                     &format!("runs revision {revision} of the cluster file"),
                 );
@@ -57,7 +57,7 @@ impl Rollout {
                 let line = format!(
                     "cannot run revision {revision} of the cluster file, and is rolling back to the previous one: {reason}"
                 );
-                self.log.error(None, &line);
+                self.log.with("revision", revision).error(None, &line);
                 self.taken.taken.fail(reason);
                 self.write().await;
                 self.begin_anew().await;

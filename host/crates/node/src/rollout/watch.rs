@@ -47,7 +47,7 @@ impl Rollout {
             "swapped in {:.2} ms, sha256 {digest}",
             took.as_secs_f64() * 1e3
         );
-        self.log.info(Some(service), &line);
+        self.log.with("digest", &digest).info(Some(service), &line);
         // A host that does not run the service has nothing to monitor.
         if !slot.service.config.is_placed_on(&self.host) {
             return Ok(());
@@ -61,11 +61,11 @@ impl Rollout {
         // The previous version may be unable to read what the new one has written.
         if let Err(reason) = self.supervisor.fits(service, before.clone()).await {
             let line = format!("{worse}; keeping it anyway: {}", chain(&reason));
-            self.log.warn(Some(service), &line);
+            self.log.with("digest", &digest).warn(Some(service), &line);
             return Ok(());
         }
         let line = format!("{worse}; rolling back to {}", short_digest(&before.digest));
-        self.log.warn(Some(service), &line);
+        self.log.with("digest", &digest).warn(Some(service), &line);
         self.supervisor.swap(service, before, 0).await?;
         let now = self.os.clock.monotonic();
         slot.service.figures.begin_anew(now);
