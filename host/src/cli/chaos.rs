@@ -7,12 +7,13 @@ use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
 use crate::cli::lifecycle::DRAIN_WAIT;
 use crate::cli::output;
+use bookshop_admin::MessageResponse;
 use bookshop_admin::chaos::{HealRequest, Injection, Link, TargetHost};
 use bookshop_config::{HostName, ServiceName, duration};
 use bookshop_os::Os;
 use bookshop_transport::chaos::Percent;
 use clap::{Args, Subcommand};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::json;
 use sides::Side;
 use std::time::Duration;
@@ -150,11 +151,6 @@ pub(super) struct Lasting {
     for_ms: Option<u64>,
 }
 
-#[derive(Debug, Deserialize)]
-struct ChaosResponse {
-    message: String,
-}
-
 /// Runs the command.
 ///
 /// # Errors
@@ -224,7 +220,7 @@ impl Service {
         let place = TargetHost {
             host: self.host.to_string(),
         };
-        let done: ChaosResponse = self
+        let done: MessageResponse = self
             .admin
             .post(os, &path, &json!(place), DRAIN_WAIT)
             .await?;
@@ -258,6 +254,6 @@ fn milliseconds(text: &str) -> Result<u64, String> {
 }
 
 async fn post(admin: &Admin, os: &Os, path: &str, request: &impl Serialize) -> Result<(), Failure> {
-    let done: ChaosResponse = admin.post(os, path, &json!(request), WITHIN).await?;
+    let done: MessageResponse = admin.post(os, path, &json!(request), WITHIN).await?;
     Ok(output::line(&done.message)?)
 }

@@ -3,10 +3,10 @@
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
 use crate::cli::output;
+use bookshop_admin::MessageResponse;
 use bookshop_config::{HostName, ServiceName};
 use bookshop_os::Os;
 use clap::Args;
-use serde::Deserialize;
 use serde_json::json;
 use std::time::Duration;
 
@@ -30,11 +30,6 @@ pub(super) struct Host {
     name: HostName,
     #[command(flatten)]
     admin: Admin,
-}
-
-#[derive(Debug, Deserialize)]
-struct MessageResponse {
-    message: String,
 }
 
 impl Service {

@@ -3,6 +3,7 @@
 use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
 use crate::cli::output::{self, Style, TextStyle};
+use bookshop_admin::logs::LogPage;
 use bookshop_config::ServiceName;
 use bookshop_os::Os;
 use bookshop_os::clock::sleep;
@@ -10,7 +11,6 @@ use bookshop_os::task;
 use bookshop_telemetry::log_ring::LogRecord;
 use bookshop_telemetry::{Level, timestamp};
 use clap::Args;
-use serde::Deserialize;
 use serde_json::Value;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -54,13 +54,6 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// Capacity of the queue of responses waiting to be printed.
 const PAGES_MAX: usize = 4;
 
-#[derive(Debug, Deserialize)]
-struct Page {
-    lines: Vec<LogRecord>,
-    /// The `after` value for the next request.
-    next: u64,
-}
-
 /// Prints the recent lines, then new ones indefinitely with `--follow`.
 ///
 /// # Errors
@@ -79,7 +72,7 @@ pub(super) async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     };
     let (mut lines, mut followed) = (Vec::new(), Vec::new());
     for host in hosts {
-        let page: Result<Page, Failure> = host.get(os, &path, WITHIN).await;
+        let page: Result<LogPage, Failure> = host.get(os, &path, WITHIN).await;
         match page {
             Ok(page) => {
                 lines.extend(page.lines);
@@ -153,7 +146,7 @@ impl Follower {
                 "/v1/logs?after={}&wait_ms={WAIT_MS}{}",
                 self.next, self.query
             );
-            let page: Result<Page, Failure> = self.host.get(&self.os, &path, WITHIN).await;
+            let page: Result<LogPage, Failure> = self.host.get(&self.os, &path, WITHIN).await;
             let lines = match page {
                 Ok(page) => {
                     self.next = page.next;

@@ -6,7 +6,7 @@ use crate::cli::output::{self, Style, TextStyle};
 use crate::cli::table::{Cell, Table};
 use bookshop_admin::groups::{GroupSummary, Replica};
 use bookshop_admin::parent::HostStatus;
-use bookshop_admin::status::{CanaryStatus, Problem, Severity};
+use bookshop_admin::status::{CanaryStatus, Problem, Severity, VersionStatus};
 use bookshop_os::Os;
 use bookshop_runtime::short_digest;
 use bookshop_telemetry::{CountersSnapshot, LogSnapshot};
@@ -59,7 +59,7 @@ struct Service {
     name: String,
     kind: Option<String>,
     state: Option<String>,
-    version: Option<Version>,
+    version: Option<VersionStatus>,
     canary: Option<CanaryStatus>,
     hosts: Vec<String>,
     #[serde(default)]
@@ -87,12 +87,6 @@ struct Daemon {
     since_s: Option<u64>,
     restarts: u64,
     last_error: Option<String>,
-}
-
-#[derive(Debug, Deserialize)]
-struct Version {
-    digest: String,
-    ordinal: u32,
 }
 
 /// Prints the status.

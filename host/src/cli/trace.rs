@@ -5,12 +5,11 @@ use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
 use crate::cli::output::{self, Style, TextStyle};
 use crate::cli::table::{Cell, Table};
-use bookshop_admin::traces::TraceSummary;
 use bookshop_admin::traces::call_tree::CallTree;
+use bookshop_admin::traces::{TraceLists, TraceSummary};
 use bookshop_os::Os;
 use bookshop_telemetry::timestamp;
 use clap::Args;
-use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
 mod waterfall;
@@ -40,15 +39,6 @@ pub(super) struct Arguments {
 /// Request timeout. The host queries its peers with a short timeout.
 const WITHIN: Duration = Duration::from_secs(10);
 
-/// The trace lists of all hosts.
-#[derive(Debug, Serialize, Deserialize)]
-struct Lists {
-    latest: Vec<TraceSummary>,
-    slowest: Vec<TraceSummary>,
-    failed: Vec<TraceSummary>,
-    silent: Vec<String>,
-}
-
 /// Shows one call tree, or lists traces.
 ///
 /// # Errors
@@ -57,7 +47,7 @@ pub(super) async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     let style = Style::of_stdout();
     let Some(id) = &arguments.id else {
         let path = format!("/v1/traces?limit={}", arguments.lines);
-        let lists: Lists = arguments.admin.get(os, &path, WITHIN).await?;
+        let lists: TraceLists = arguments.admin.get(os, &path, WITHIN).await?;
         return match arguments.json {
             true => Ok(output::json(&lists)?),
             false => show(&lists, style),
@@ -82,7 +72,7 @@ pub(super) async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     Ok(())
 }
 
-fn show(lists: &Lists, style: Style) -> Result<(), Failure> {
+fn show(lists: &TraceLists, style: Style) -> Result<(), Failure> {
     if lists.latest.is_empty() {
         output::line(
             "No traces have been recorded yet. Each request starts one, so send some requests.",

@@ -13,10 +13,8 @@ use std::path::Path;
 /// The directory with the schemathesis version and configuration.
 const FOLDER: &str = "tests/api";
 
-/// The OpenAPI description and schemathesis config of each target: the shop and the admin
-/// interface.
-const SHOP: [&str; 2] = ["components/shop/frontend/openapi.yaml", "shop.toml"];
-const ADMIN: [&str; 2] = ["host/crates/admin/src/openapi.json", "admin.toml"];
+/// The shop's OpenAPI description.
+const SHOP: &str = "components/shop/frontend/openapi.yaml";
 
 /// Time per target, in seconds. The systematic cases take less, and random requests fill the rest.
 const TIME: &str = "60";
@@ -29,13 +27,13 @@ pub fn run(root: &Path) -> Result<bool> {
     let environment = environment(root, "check-api", &format!("{FOLDER}/requirements.txt"))?;
     let shop = Shop::start(root, "shop")?;
     let schemathesis = environment.join("bin/schemathesis");
-    let is_as_described = |[description, config]: [&str; 2], url: &str| {
-        let (description, config) = (root.join(description), root.join(FOLDER).join(config));
+    let is_as_described = |description: &str, config: &str, url: &str| {
+        let config = root.join(FOLDER).join(config);
         let arguments = [
             "--config-file",
             text(&config)?,
             "run",
-            text(&description)?,
+            description,
             "--url",
             url,
             "--checks",
@@ -47,7 +45,9 @@ pub fn run(root: &Path) -> Result<bool> {
         // Schemathesis writes files to its working directory.
         succeeds(program(&environment, text(&schemathesis)?, &arguments))
     };
-    let is_shop_right = is_as_described(SHOP, &shop.url())?;
-    let is_admin_right = is_as_described(ADMIN, &format!("http://{}", shop.admin()))?;
+    let is_shop_right = is_as_described(text(&root.join(SHOP))?, "shop.toml", &shop.url())?;
+    // The host assembles the admin API's description from its route table, so no file holds it.
+    let admin = format!("http://{}", shop.admin());
+    let is_admin_right = is_as_described(&format!("{admin}/openapi.json"), "admin.toml", &admin)?;
     Ok(is_shop_right && is_admin_right)
 }

@@ -2,7 +2,7 @@
 //! `POST /v1/groups/SERVICE/transfer`. [`changes`] handles membership changes, and [`snapshots`]
 //! handles checkpoints and backups.
 
-use crate::{Admin, AdminError, client, status};
+use crate::{Admin, AdminError, MessageResponse, client, status};
 use bookshop_config::{GroupName, HostName, ServiceConfig};
 use bookshop_services::Slot;
 use bookshop_services::group::fetch_progress::FetchProgress;
@@ -382,7 +382,9 @@ pub async fn transfer(
         admin.services.chosen.record(service, group.term);
         // Not an error: the caller cannot know who was elected and must continue with the next
         // partition.
-        return Ok(json!({ "message": format!("{to} already leads {service}") }));
+        return Ok(MessageResponse::json(format!(
+            "{to} already leads {service}"
+        )));
     }
     if leader == admin.host.as_str() {
         return hand_over(admin, service, &to).await;
@@ -428,7 +430,7 @@ async fn hand_over(admin: &Admin, service: &str, to: &str) -> Result<Value, Admi
     })?;
     let term = group.standing().borrow().term;
     admin.services.chosen.record(service, term);
-    Ok(json!({ "message": format!("{to} leads {service}") }))
+    Ok(MessageResponse::json(format!("{to} leads {service}")))
 }
 
 /// Returns the next leader: the requested host, or else the most up-to-date follower.

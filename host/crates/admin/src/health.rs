@@ -18,14 +18,21 @@ pub(crate) enum Probe {
 }
 
 impl Probe {
+    pub(crate) const ALL: [Self; 2] = [Self::Live, Self::Ready];
+
     /// Returns the health check that matches a request, if any.
     #[must_use]
     pub(crate) fn of(method: &Method, path: &str) -> Option<Self> {
-        let is_asked = *method == Method::GET || *method == Method::HEAD;
-        match path {
-            "/livez" if is_asked => Some(Self::Live),
-            "/readyz" if is_asked => Some(Self::Ready),
-            _ => None,
+        let is_read = *method == Method::GET || *method == Method::HEAD;
+        let name = path.strip_prefix('/').filter(|_| is_read)?;
+        Self::ALL.into_iter().find(|probe| probe.name() == name)
+    }
+
+    /// Returns the path without its slash, which is also the key in `routes/operations.json`.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Live => "livez",
+            Self::Ready => "readyz",
         }
     }
 

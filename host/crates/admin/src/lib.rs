@@ -1,11 +1,11 @@
 //! A host's admin interface, used by `bookshop-host status`, `logs`, `stop` and other commands.
 //!
 //! It serves JSON over HTTP/1.1 under `/v1/` and the web console at `/`. It uses TLS when other
-//! machines can reach it. [`server`] handles the protocol, and the other modules implement the
-//! operations.
+//! machines can reach it. [`server`] handles the protocol, `routes` maps requests to handlers, and
+//! the other modules implement the operations.
 //!
 //! # Invariants
-//! - Every route requires a role, which the server checks before it runs the handler.
+//! - Every route requires a role, which is checked before its handler runs.
 //! - Operators and unauthenticated clients have separate connection limits.
 
 #![warn(unreachable_pub)]
@@ -29,6 +29,8 @@ use bookshop_transport::chaos::Chaos;
 use bookshop_transport::component_replication::ComponentReplicator;
 use bookshop_transport::peers::Peers;
 use bookshop_transport::probe::Intention;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -45,10 +47,9 @@ pub mod data;
 pub mod groups;
 mod health;
 mod lifecycle;
-mod logs;
+pub mod logs;
 mod metrics;
 pub mod parent;
-mod requests;
 mod restart;
 pub mod restart_request;
 mod rollback;
@@ -59,6 +60,7 @@ pub mod stores;
 pub mod traces;
 
 pub use auth::Authenticator;
+pub use console::queue::QueueSize;
 
 /// Shared state of the admin interface.
 pub struct Admin {
@@ -123,6 +125,19 @@ impl Admin {
             ),
             _ => host.admin.into(),
         }
+    }
+}
+
+/// The response to a change that has no other result.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct MessageResponse {
+    /// A description of the change, for the operator.
+    pub message: String,
+}
+
+impl MessageResponse {
+    pub(crate) fn json(message: String) -> Value {
+        json!(Self { message })
     }
 }
 

@@ -1,7 +1,7 @@
 //! `POST /v1/services/NAME/stop|start`: on this host only (`?scope=host`), or on every host that
 //! runs the service.
 
-use crate::{Admin, AdminError, client};
+use crate::{Admin, AdminError, MessageResponse, client};
 use bookshop_config::Host;
 use bookshop_services::supervisor::SupervisorError;
 use serde_json::{Value, json};
@@ -47,7 +47,7 @@ pub(crate) async fn own(admin: &Admin, service: &str, change: Change) -> Result<
     };
     changed.map_err(supervisor_error)?;
     let message = format!("service {service} {} on {}", change.done(), admin.host);
-    Ok(json!({ "message": message }))
+    Ok(MessageResponse::json(message))
 }
 
 /// Applies the change on every host that the service is placed on.
@@ -88,7 +88,7 @@ pub(crate) async fn everywhere(
     }
     let mut message = format!("service {service} {} on {}", change.done(), done.join(", "));
     match (done.is_empty(), failed.is_empty()) {
-        (_, true) => return Ok(json!({ "message": message })),
+        (_, true) => return Ok(MessageResponse::json(message)),
         (true, false) => message = failed.join("; "),
         (false, false) => message = format!("{message}; {}", failed.join("; ")),
     }

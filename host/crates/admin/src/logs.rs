@@ -5,7 +5,7 @@ use crate::{Admin, AdminError};
 use bookshop_os::clock::sleep;
 use bookshop_telemetry::Level;
 use bookshop_telemetry::log_ring::LogRecord;
-use serde_json::{Value, json};
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -17,6 +17,15 @@ const WAIT_MAX: Duration = Duration::from_secs(30);
 const POLL: Duration = Duration::from_millis(50);
 /// The service name that selects the host's own lines.
 const HOST: &str = "host";
+
+/// The response to `GET /v1/logs`.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct LogPage {
+    /// The selected lines, oldest first.
+    pub lines: Vec<LogRecord>,
+    /// The `after` value for the next request.
+    pub next: u64,
+}
 
 /// A log filter.
 struct LogFilter {
@@ -77,15 +86,13 @@ impl LogFilter {
 /// - `limit=`: return the last `limit` lines.
 /// - `after=`: return the first lines after this sequence number instead, waiting up to `wait_ms=`.
 ///
-/// `next` in the response is the `after` value for the next request.
-///
 /// # Errors
 /// - [`AdminError::Invalid`]: a number or level is invalid.
 /// - [`AdminError::NotFound`]: a service is unknown.
 pub(crate) async fn read(
     admin: &Admin,
     query: &BTreeMap<String, String>,
-) -> Result<Value, AdminError> {
+) -> Result<LogPage, AdminError> {
     let wanted = LogFilter::of(admin, query)?;
     let wanted = |line: &LogRecord| wanted.has(line);
     let limit = number(query, "limit")?.and_then(|limit| usize::try_from(limit).ok());
@@ -93,7 +100,8 @@ pub(crate) async fn read(
     let wait = Duration::from_millis(number(query, "wait_ms")?.unwrap_or(0)).min(WAIT_MAX);
     let Some(after) = number(query, "after")? else {
         let ring = admin.log.lock();
-        return Ok(json!({ "lines": ring.last(limit, wanted), "next": ring.last_sequence() }));
+        let (lines, next) = (ring.last(limit, wanted), ring.last_sequence());
+        return Ok(LogPage { lines, next });
     };
     // Sequence numbers start from 1 again after a host restarts.
     let is_of_before = after > admin.log.lock().last_sequence();
@@ -108,7 +116,7 @@ pub(crate) async fn read(
                 // all scanned lines.
                 let cut_off = lines.last().filter(|_| lines.len() == limit);
                 let next = cut_off.map_or(ring.last_sequence(), |line| line.sequence);
-                return Ok(json!({ "lines": lines, "next": next }));
+                return Ok(LogPage { lines, next });
             }
         }
         sleep(admin.os.clock.as_ref(), POLL).await;

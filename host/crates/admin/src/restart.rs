@@ -1,7 +1,7 @@
 //! `POST /v1/hosts/NAME/restart`: restarts a host in place. Any host accepts the request and
 //! forwards it.
 
-use crate::{Admin, AdminError, client};
+use crate::{Admin, AdminError, MessageResponse, client};
 use serde_json::{Value, json};
 use std::time::Duration;
 
@@ -32,7 +32,7 @@ pub(crate) async fn host(admin: &Admin, name: &str) -> Result<Value, AdminError>
             .ask()
             .map_err(|error| AdminError::Refused(error.to_string()))?;
         let message = format!("host {name} is draining and will restart in place");
-        return Ok(json!({ "message": message }));
+        return Ok(MessageResponse::json(message));
     }
     let path = format!("/v1/hosts/{name}/restart");
     match client::request(

@@ -14,18 +14,17 @@ use crate::connection_limit::{AdminSlot, AdminSlots};
 use crate::console::events::Events;
 use crate::console::page::File;
 use crate::health::Probe;
-use crate::routes::{self, Route};
-use crate::{Admin, AdminError, console, metrics, requests};
+use crate::routes::{JSON, Reply, Route};
+use crate::{Admin, AdminError, console};
 use bookshop_certificates as certificates;
 use bookshop_ingress::origin::{self, OriginError};
 use bookshop_listener::shutdown::serve_until;
 use bookshop_listener::tls::MaybeTls;
 use bookshop_listener::{Connections, FirstRequest, Listener};
 use bookshop_os::network::{TcpListener, TcpStream};
-use bookshop_telemetry::exposition;
 use bookshop_types::error_chain::chain;
 use bytes::Bytes;
-use http::{HeaderValue, Method, Request, Response, StatusCode, header};
+use http::{HeaderValue, Request, Response, StatusCode, header};
 use http_body_util::{Either, Full};
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
@@ -43,7 +42,6 @@ const HEADER_TIMEOUT: Duration = Duration::from_secs(30);
 const STRANGERS_HEADER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum batch size for socket owner lookups. A batch takes as long as a single lookup.
 const TOGETHER_MAX: usize = 256;
-const JSON: &str = "application/json";
 
 /// A complete response or an event stream.
 type ServerResponse = Response<Either<Full<Bytes>, Events>>;
@@ -215,54 +213,14 @@ async fn respond(
     if let Some(file) = file {
         return Ok(file.answer().map(Either::Left));
     }
-    let token_file = || admin.door.token_file().to_owned();
     let visitor = visitor.ok_or_else(|| AdminError::Stranger {
-        token_file: token_file(),
+        token_file: admin.door.token_file().to_owned(),
     })?;
-    let found = Route::of(&method, uri.path());
-    let found = found.ok_or_else(|| no_route(&method, uri.path()))?;
-    if visitor.role < found.needs() {
-        return Err(AdminError::ReadOnly {
-            who: visitor.name,
-            token_file: token_file(),
-        });
-    }
-    match found.path {
-        "/metrics" => {
-            let page = metrics::page(admin).await;
-            return Ok(text(StatusCode::OK, exposition::MEDIA, page));
-        }
-        "/openapi.json" => return Ok(text(StatusCode::OK, JSON, routes::DESCRIPTION.to_owned())),
-        "/v1/console/events" => return Ok(events(Events::new(admin.console.enter()?, stopped))),
-        _ => {}
-    }
-    let what = format!("{}: {method} {uri}", visitor.name);
-    if found.is_change() {
-        // Log first so that a request that kills this host is also recorded.
-        admin.log.info(None, &what);
-    }
-    let answered = requests::carry_out(admin, request).await;
-    if method != Method::GET {
-        admin.console.changed();
-    }
-    if let Err(error) = &answered
-        && found.is_change()
-    {
-        let line = format!("{what}: refused: {}", chain(error));
-        admin.log.info(None, &line);
-    }
-    Ok(text(StatusCode::OK, JSON, answered?.to_string()))
-}
-
-fn no_route(method: &Method, path: &str) -> AdminError {
-    let allowed = Route::methods(path);
-    match allowed.is_empty() {
-        true => AdminError::NotFound(format!("no route for {method} {path}")),
-        false => AdminError::Method {
-            path: path.to_owned(),
-            allowed,
-        },
-    }
+    let route = Route::find(&method, uri.path())?;
+    Ok(match route.run(admin, visitor, request, stopped).await? {
+        Reply::Text(media, body) => text(StatusCode::OK, media, body),
+        Reply::Events(stream) => events(stream),
+    })
 }
 
 fn text(status: StatusCode, media: &'static str, text: String) -> ServerResponse {

@@ -225,8 +225,10 @@ pub struct DaemonStatus {
 /// A version's entry in the status.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VersionStatus {
-    pub(super) digest: String,
-    pub(super) ordinal: u32,
+    /// SHA-256 of the component.
+    pub digest: String,
+    /// The version's number on its host.
+    pub ordinal: u32,
 }
 
 /// Returns this host's status report.

@@ -30,6 +30,19 @@ const TRACES_MAX: usize = 100;
 /// Maximum length of an ID to search for.
 const IDENTITY_BYTES_MAX: usize = 128;
 
+/// The response to `GET /v1/traces`: the trace lists of all hosts.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct TraceLists {
+    /// The most recent traces.
+    pub latest: Vec<TraceSummary>,
+    /// The slowest traces.
+    pub slowest: Vec<TraceSummary>,
+    /// The traces that failed.
+    pub failed: Vec<TraceSummary>,
+    /// The hosts that did not respond.
+    pub silent: Vec<String>,
+}
+
 /// A trace, summarized by its root call.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct TraceSummary {
@@ -93,11 +106,11 @@ pub async fn list(
     let each = spans.iter().filter(|span| seen.insert(span.span));
     let lists = Lists::of(each.collect(), limit_each);
     let shown = |spans: &[Span]| spans.iter().map(TraceSummary::from).collect::<Vec<_>>();
-    Ok(json!({
-        "latest": shown(&lists.latest),
-        "slowest": shown(&lists.slowest),
-        "failed": shown(&lists.failed),
-        "silent": silent,
+    Ok(json!(TraceLists {
+        latest: shown(&lists.latest),
+        slowest: shown(&lists.slowest),
+        failed: shown(&lists.failed),
+        silent
     }))
 }
 

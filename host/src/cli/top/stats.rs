@@ -1,5 +1,6 @@
 //! The cluster's latest status and its rates. Counters are cumulative, so a rate needs two samples.
 
+use bookshop_admin::QueueSize;
 use bookshop_admin::groups::GroupSummary;
 use bookshop_admin::status::Problem;
 use bookshop_telemetry::CountersSnapshot;
@@ -10,7 +11,7 @@ use std::time::Duration;
 /// One sample of the whole cluster.
 pub(super) struct ClusterSample {
     pub status: Status,
-    pub queues: Vec<Queue>,
+    pub queues: Vec<QueueSize>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -47,13 +48,6 @@ pub(super) struct Service {
 pub(super) struct LatencySample {
     pub p50_us: Option<u64>,
     pub p99_us: Option<u64>,
-}
-
-/// A queue's entry counts by state.
-#[derive(Debug, Deserialize)]
-pub(super) struct Queue {
-    pub service: String,
-    pub entries: BTreeMap<String, u64>,
 }
 
 /// One service's row.

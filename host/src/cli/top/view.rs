@@ -1,8 +1,9 @@
 //! Renders the cluster for a terminal of a given size.
 
-use super::stats::{ClusterStats, Queue, Row, Status};
+use super::stats::{ClusterStats, Row, Status};
 use crate::cli::output::{self, Style, TextStyle};
 use crate::cli::table::{Cell, Table};
+use bookshop_admin::QueueSize;
 use std::cmp::Reverse;
 
 /// The sort order of services.
@@ -137,7 +138,7 @@ impl View {
         )
     }
 
-    fn queue(&self, queue: &Queue) -> String {
+    fn queue(&self, queue: &QueueSize) -> String {
         let count = |(kind, count): (&String, &u64)| {
             let paint = match kind.as_str() {
                 "dead" if *count > 0 => TextStyle::Bad,

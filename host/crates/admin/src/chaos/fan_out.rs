@@ -7,7 +7,7 @@ use super::{
 };
 use crate::client::{self, ClientError};
 use crate::lifecycle::{self, Change};
-use crate::{Admin, AdminError};
+use crate::{Admin, AdminError, MessageResponse};
 use bookshop_os::task;
 use bookshop_services::supervisor::SupervisorError;
 use serde::de::DeserializeOwned;
@@ -162,12 +162,12 @@ pub(crate) async fn service(
         .await
         .map_err(|reason| AdminError::Refused(format!("failed on {}: {reason}", host.name)))?;
     let message = format!("service {service} {} on {}", change.done(), host.name);
-    Ok(json!({ "message": message }))
+    Ok(MessageResponse::json(message))
 }
 
 fn outcome(mut lines: Vec<String>, failed: Vec<String>) -> Result<Value, AdminError> {
     if failed.is_empty() {
-        return Ok(json!({ "message": lines.join("\n") }));
+        return Ok(MessageResponse::json(lines.join("\n")));
     }
     lines.extend(failed);
     Err(AdminError::Refused(lines.join("; ")))

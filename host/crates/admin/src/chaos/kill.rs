@@ -2,7 +2,7 @@
 //! host.
 
 use super::fan_out::name;
-use crate::{Admin, AdminError, client};
+use crate::{Admin, AdminError, MessageResponse, client};
 use bookshop_os::clock::{Clock, sleep};
 use bookshop_os::{process, task};
 use serde_json::{Value, json};
@@ -29,7 +29,9 @@ pub(crate) async fn host(admin: &Admin, host: &str) -> Result<Value, AdminError>
             .warn(None, "killed by an operator to simulate a crash");
         let clock = Arc::clone(&admin.os.clock);
         task::spawn(async move { end(clock.as_ref()).await }).release();
-        return Ok(json!({ "message": format!("killing {host} without a graceful shutdown") }));
+        return Ok(MessageResponse::json(format!(
+            "killing {host} without a graceful shutdown"
+        )));
     }
     let path = format!("/v1/chaos/hosts/{host}/kill");
     let asked = admin.place(&admin.config.hosts[place]);

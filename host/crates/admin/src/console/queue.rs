@@ -5,7 +5,7 @@
 //! [`FUNCTIONS`]. `docs/services.md` describes their signatures. They are called as an operator's
 //! API client would call them, so the service's `callers` setting applies.
 
-use crate::{Admin, AdminError};
+use crate::{Admin, AdminError, MessageResponse};
 use bookshop_call::dispatch::{CallLocality, Invocation};
 use bookshop_call::envelope::{Envelope, Recording};
 use bookshop_services::group::GroupHandle;
@@ -14,7 +14,7 @@ use bookshop_services::{Slot, address};
 use bookshop_types::interface::FunctionName;
 use bookshop_values::json::to_json;
 use bookshop_values::payload::Payload;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -124,7 +124,28 @@ pub(crate) async fn decide(
     } else {
         "was discarded"
     };
-    Ok(json!({ "message": format!("{} {done}", decision.id) }))
+    Ok(MessageResponse::json(format!("{} {done}", decision.id)))
+}
+
+/// A queue in the response to `GET /v1/queues`.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct QueueSize {
+    /// The service that implements the queue.
+    pub service: String,
+    /// The number of entries in each state.
+    pub entries: BTreeMap<String, u64>,
+}
+
+/// Returns the size of every queue of the application.
+pub(crate) async fn sizes(admin: &Admin) -> Vec<QueueSize> {
+    let depths = depths(admin, QueueFilter::All).await.into_iter();
+    let sizes = depths.map(|(service, counts)| {
+        let entries = counts
+            .map(|(state, count)| (state.to_owned(), count))
+            .into();
+        QueueSize { service, entries }
+    });
+    sizes.collect()
 }
 
 /// Selects which queues to report.
