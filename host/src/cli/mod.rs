@@ -29,6 +29,7 @@ mod cluster_state;
 mod compile;
 mod config_keys;
 mod group;
+mod help;
 mod inspect;
 mod launcher;
 mod lifecycle;
@@ -63,6 +64,7 @@ pub use store::batches as read_store_file;
     name = "bookshop-host",
     version,
     arg_required_else_help = true,
+    help_template = help::template(),
     after_help = "Start with:\n  bookshop-host demo\n  bookshop-host new shop\n\nExit codes: 0 success, 1 the operation failed, 2 invalid command or configuration, 3 no host responds, 4 the file from `apply` is active but replicas are still being created."
 )]
 struct Cli {
