@@ -44,7 +44,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "NAME[=VALUE]", value_parser = variable)]
     env: Vec<(String, String)>,
     /// Directory to mount read-only as /
-    #[arg(long, value_name = "FOLDER")]
+    #[arg(long, value_name = "DIR")]
     files: Option<PathBuf>,
     /// Size limit for that directory, which is read into memory
     #[arg(long, value_name = "SIZE", default_value = "64MiB", value_parser = size::parse)]
@@ -68,7 +68,7 @@ pub(super) struct Arguments {
 
 fn pair(text: &str) -> Result<(String, String), String> {
     let pair = text.split_once('=').filter(|(name, _)| !name.is_empty());
-    let (name, value) = pair.ok_or("write NAME=VALUE")?;
+    let (name, value) = pair.ok_or("expected NAME=VALUE")?;
     Ok((name.to_owned(), value.to_owned()))
 }
 

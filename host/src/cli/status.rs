@@ -238,8 +238,8 @@ fn canaries(services: &[Service]) -> Table {
         ">SHARE",
         ">CALLS",
         ">ERRORS",
-        ">CALLS BESIDE",
-        ">ERRORS BESIDE",
+        ">STABLE CALLS",
+        ">STABLE ERRORS",
     ]);
     let errors = |errors: u64| {
         let paint = if errors > 0 {
@@ -305,7 +305,7 @@ fn groups(groups: &[GroupSummary]) -> Table {
         ">POSITION",
         "REPLICAS",
         ">STORED",
-        ">ANSWERS",
+        ">RESULTS",
         ">TIMERS",
         ">MESSAGES",
     ]);
@@ -443,7 +443,7 @@ mod tests {
             executor  alpha  running  1 min 1 s         0  -
             executor  beta   waiting        2 s         7  executor: trapped: unreachable
 
-            STATE OF  LEADER  TERM  POSITION  REPLICAS                                          STORED  ANSWERS  TIMERS  MESSAGES
+            STATE OF  LEADER  TERM  POSITION  REPLICAS                                          STORED  RESULTS  TIMERS  MESSAGES
             orders    alpha      3      1234  alpha, beta -4, gamma unreachable               68.4 KiB      0 B       0         2
             database  none       0         0  beta unreachable                                       -        -       -         -
             queue     alpha      1         9  alpha, beta (fetching, 43 %), gamma (fetching)         -        -       -         -

@@ -105,7 +105,7 @@ fn show(lists: &TraceLists, style: Style) -> Result<(), Failure> {
 }
 
 fn table(traces: &[TraceSummary]) -> Table {
-    let mut table = Table::new(&["TRACE", "BEGAN", "CALL", "FROM", "HOST", ">TOOK", "ERROR"]);
+    let mut table = Table::new(&["TRACE", "STARTED", "CALL", "FROM", "HOST", ">TOOK", "ERROR"]);
     for trace in traces {
         table.row([
             trace.trace.to_string().into(),

@@ -145,7 +145,7 @@ impl Plan {
                 let (package, name) = (in_wit(package), in_wit(name));
                 (
                     format!(
-                        "package {package}@{version};\n\n/// What other services can call.\ninterface {name} {{\n  /// Greets a person by name.\n  greet: func(name: string) -> string;\n}}\n"
+                        "package {package}@{version};\n\n/// The functions that other services can call.\ninterface {name} {{\n  /// Greets a person by name.\n  greet: func(name: string) -> string;\n}}\n"
                     ),
                     format!("  export {name};\n"),
                 )
@@ -157,7 +157,7 @@ impl Plan {
             .map(|it| format!("  import {};\n", in_wit(&it.name())))
             .collect();
         Some(format!(
-            "{head}\n/// What this service needs and offers.\nworld service {{\n{imports}{export}}}\n"
+            "{head}\n/// The imports and exports of this service.\nworld service {{\n{imports}{export}}}\n"
         ))
     }
 
@@ -177,7 +177,7 @@ impl Plan {
             lines.push(format!("http = {{ path = {path:?} }}"));
         }
         if is_pooled {
-            lines.push("instance = \"pooled\"                  # the interpreter starts once for many calls, not for each".to_owned());
+            lines.push("instance = \"pooled\"                  # reuses instances, so the interpreter does not start on every call".to_owned());
         }
         lines.push(format!("\n[service.{}.build]", self.name));
         lines.push(format!("folder = {folder:?}"));

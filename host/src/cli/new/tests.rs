@@ -78,7 +78,7 @@ fn an_application_begins_with_one_service() {
     expect![[r#"
         hello]
         http = { path = "/" }
-        instance = "pooled"                  # the interpreter starts once for many calls, not for each
+        instance = "pooled"                  # reuses instances, so the interpreter does not start on every call
 
         [service.hello.build]
         folder = "../hello"
@@ -90,7 +90,7 @@ fn an_application_begins_with_one_service() {
     expect![[r#"
         package service:hello;
 
-        /// What this service needs and offers.
+        /// The imports and exports of this service.
         world service {
           export wasi:http/incoming-handler@0.2.12;
         }
@@ -120,13 +120,13 @@ fn services_are_added_and_call_each_other() {
     expect![[r#"
         package shop:greeter@0.1.0;
 
-        /// What other services can call.
+        /// The functions that other services can call.
         interface greeter {
           /// Greets a person by name.
           greet: func(name: string) -> string;
         }
 
-        /// What this service needs and offers.
+        /// The imports and exports of this service.
         world service {
           export greeter;
         }
@@ -135,7 +135,7 @@ fn services_are_added_and_call_each_other() {
     expect![[r#"
         package service:page;
 
-        /// What this service needs and offers.
+        /// The imports and exports of this service.
         world service {
           import shop:greeter/greeter@0.1.0;
           import wasi:config/store@0.2.0-rc.1;

@@ -56,8 +56,8 @@ impl Fault {
     ) -> Self {
         let body = serde_json::from_slice::<Value>(body).unwrap_or_default();
         let mut reason = format!("{who} responded with {status}");
-        if let Some(said) = body["errors"][0]["message"].as_str() {
-            reason = format!("{reason}: {}", excerpt(said));
+        if let Some(detail) = body["errors"][0]["message"].as_str() {
+            reason = format!("{reason}: {}", excerpt(detail));
         }
         if let Some(delay) = delay {
             reason = format!("{reason}; try again in {} s", delay.as_secs());
@@ -94,11 +94,11 @@ impl Fault {
                 let Some(first) = envelope.errors.first() else {
                     return Self::Refused("it refused the request without a reason".into());
                 };
-                let said = excerpt(&first.message);
+                let detail = excerpt(&first.message);
                 match &first.code {
                     BlobUnknown | ManifestUnknown | NameUnknown | NotFound => missing(),
-                    Toomanyrequests => Self::Busy(format!("it responded with 429: {said}"), None),
-                    code => Self::Refused(excerpt(&format!("{said} ({code:?})"))),
+                    Toomanyrequests => Self::Busy(format!("it responded with 429: {detail}"), None),
+                    code => Self::Refused(excerpt(&format!("{detail} ({code:?})"))),
                 }
             }
             OciDistributionError::RequestError(error) => match error.status() {

@@ -18,7 +18,7 @@ const DEPTH_MAX: usize = 128;
 const VALUE_FIELDS: [&str; 5] = ["value", "val", "v", "text", "base64"];
 /// Fields that hold the array of records in other stores' exports.
 const WRAPPERS: [&str; 6] = ["kvs", "entries", "items", "data", "records", "result"];
-const FORMS: &str = r#"write {"KEY": "VALUE"}, or for each key {"key": "KEY", "text": "VALUE"} or {"key": "KEY", "base64": "VkFMVUU="}"#;
+const FORMS: &str = r#"expected {"KEY": "VALUE"}, or one object per key: {"key": "KEY", "text": "VALUE"} or {"key": "KEY", "base64": "VkFMVUU="}"#;
 
 /// Parses a file into batches of entries that each fit in one request.
 ///
