@@ -17,7 +17,7 @@ use bookshop_runtime::compile::Compiler;
 use bookshop_runtime::engine;
 use bookshop_runtime::files::ServiceFiles;
 use bookshop_runtime::files::protected::ProtectedPaths;
-use bookshop_runtime::imports::postgres;
+use bookshop_runtime::imports::capability;
 use bookshop_runtime::linker::{Exporter, Exporters, ServiceLinker};
 use bookshop_runtime::short_digest;
 use bookshop_runtime::{self as component, LoadedComponent};
@@ -171,7 +171,7 @@ async fn check(config: &Config, os: &Os) -> Result<Vec<Finding>, Failure> {
                 .link(service, loaded, &exporters)
                 .map_err(|error| chain(&error))
                 .and_then(|_| files(config, service, os))
-                .and_then(|()| postgres::check_addresses(service, os)),
+                .and_then(|()| capability::check(service, os)),
             Err(reason) => Err(reason.clone()),
         };
         let result = result.and_then(|()| match misfits.get(service.name.as_str()) {

@@ -10,13 +10,11 @@ use bookshop_node::COMPILED_FOLDER;
 use bookshop_os::clock::timeout;
 use bookshop_os::{Os, process};
 use bookshop_runtime::compile::Compiler;
-use bookshop_runtime::dns_cache::DnsCache;
 use bookshop_runtime::engine::{self, PoolCapacity, Ticker};
 use bookshop_runtime::files::protected::ProtectedPaths;
 use bookshop_runtime::files::{Files, FilesError, ServiceFiles};
 use bookshop_runtime::imports::HasCallState;
-use bookshop_runtime::imports::postgres::Pools;
-use bookshop_runtime::imports::sockets::udp::RecentSenders;
+use bookshop_runtime::imports::capability::States;
 use bookshop_runtime::limits::{CpuMeter, Metered};
 use bookshop_runtime::linker::{Exporters, LinkError, ServiceLinker};
 use bookshop_runtime::secrets::Secrets;
@@ -25,7 +23,6 @@ use bookshop_runtime::{self as component, LoadedComponent};
 use bookshop_services::instance;
 use bookshop_services::program::{self, ProgramExit};
 use bookshop_services::version::Version;
-use bookshop_storage::scratch::Scratch;
 use bookshop_telemetry::{CallStats, Callers, Log, Metrics, ServiceLog};
 use bookshop_types::error_chain::chain;
 use clap::Args;
@@ -259,15 +256,12 @@ fn service(config: ServiceConfig, os: &Os) -> Service {
         name,
         secrets: Secrets::default(),
         files: Files::default(),
-        names: DnsCache::default(),
-        databases: Pools::default(),
-        strangers: RecentSenders::default(),
         closed: Arc::new([]),
         stores: BTreeMap::new(),
         figures: CallStats::default(),
         callers: Callers::default(),
         metrics: Metrics::default(),
-        scratch: Scratch::new(config.limits.scratch_bytes),
+        capabilities: States::new(&config),
         storage: None,
         published: None,
         is_typed: true,

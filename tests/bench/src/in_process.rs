@@ -157,7 +157,7 @@ impl Call {
     /// # Errors
     /// The order does not exist.
     pub fn forget(&self, order_id: &str) -> Outcome {
-        scratch::forget(&self.service.scratch, &self.os, order_id)
+        scratch::forget(self.service.capabilities.get(), &self.os, order_id)
     }
 }
 

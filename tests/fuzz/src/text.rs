@@ -2,7 +2,7 @@
 //! names.
 
 use bookshop_config::Config;
-use bookshop_config::postgres::Address;
+use bookshop_config::capabilities::postgres::Address;
 use bookshop_runtime::check_header;
 use std::path::Path;
 

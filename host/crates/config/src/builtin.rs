@@ -2,7 +2,7 @@
 //!
 //! This module defines the code, placement and limits of `control`. `bookshop_control` installs the
 //! code where hosts load it from, and calls the service. The other built-in services are stores,
-//! which [`store`](super::store) reads from the cluster file.
+//! which [`keyvalue`](super::capabilities::keyvalue) reads from the cluster file.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -12,10 +12,10 @@ use std::time::Duration;
 use sha2::{Digest, Sha256};
 
 use super::callers::Callers;
+use super::capabilities::Capabilities;
 use super::environment::GuestEnvironment;
 use super::limits::Limits;
 use super::name::{HostName, ServiceName};
-use super::postgres::Databases;
 use super::replicated::{Query, Replicated};
 use super::section::Section;
 use super::service::{InstanceMode, ServiceConfig};
@@ -126,7 +126,7 @@ pub(super) fn service(data: &Path, hosts: &[HostName]) -> ServiceConfig {
         secrets: BTreeMap::new(),
         surroundings: GuestEnvironment::default(),
         grants: Vec::new(),
-        databases: Databases::default(),
+        capabilities: Capabilities::default(),
         links: BTreeMap::new(),
         store: None,
         stores: BTreeMap::new(),

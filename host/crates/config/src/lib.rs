@@ -21,6 +21,7 @@ mod artifact;
 mod build;
 pub mod builtin;
 mod callers;
+pub mod capabilities;
 mod chaos;
 mod cluster;
 mod collector;
@@ -35,7 +36,6 @@ mod limits;
 mod name;
 mod partitions;
 mod path;
-pub mod postgres;
 mod quantity;
 mod reference;
 mod replicated;
@@ -43,7 +43,6 @@ mod secret;
 mod section;
 mod service;
 pub mod size;
-mod store;
 mod suggestion;
 mod swap;
 mod telemetry;
@@ -56,6 +55,7 @@ mod tests;
 pub use artifact::Artifact;
 pub use build::{Build, BuildCommand};
 pub use callers::{API, Callers, HOST};
+pub use capabilities::keyvalue::{DEFAULT_BUCKET, Store};
 pub use chaos::Chaos;
 pub use cluster::Cluster;
 pub use collector::{Collector, Protocol};
@@ -68,17 +68,16 @@ pub use kind::Kind;
 pub use limits::Limits;
 pub use name::{ClusterName, HostName, InterfaceName, ServiceName};
 pub use partitions::{GroupName, Partitions};
-pub use postgres::Databases;
 pub use reference::reference;
 pub use replicated::{Query, Replicated};
-pub use secret::Secret;
+pub use secret::{Secret, Table};
 pub use service::{
     Http, InstanceMode, PinnedComponent, PulledComponent, ServiceConfig, StorageMode,
 };
-pub use store::{DEFAULT_BUCKET, Store};
 pub use swap::Swap;
 pub use telemetry::Telemetry;
 
+use capabilities::{CAPABILITIES, keyvalue};
 use error::{KeyLocation, Report};
 use host::RawHost;
 use section::Section;
@@ -285,11 +284,11 @@ impl RawConfig {
         };
         let read_service = |(name, section): (Option<ServiceName>, Section<'_>)| {
             check_name(name.as_ref(), &section);
-            RawService::read(name, section)
+            RawService::read(name, section, folder)
         };
         let read_store = |(name, section): (Option<ServiceName>, Section<'_>)| {
             check_name(name.as_ref(), &section);
-            store::read(name, section)
+            keyvalue::read_store(name, section)
         };
         let raw = Self {
             hosts: root
@@ -331,7 +330,9 @@ impl RawConfig {
         });
         let mut services: Vec<ServiceConfig> = services.collect::<Option<_>>()?;
         services.sort_by(|one, other| one.name.cmp(&other.name));
-        store::admit_users(&mut services);
+        for capability in CAPABILITIES {
+            (capability.complete)(&mut services);
+        }
         if cluster.control {
             let control = builtin::service(&cluster.data, &names);
             let place = services.partition_point(|service| service.name < control.name);

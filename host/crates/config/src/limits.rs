@@ -31,15 +31,13 @@ pub struct Limits {
     pub storage_bytes: u64,
     /// Size of files and standard input per host, in bytes: 4 KiB to 16 GiB, default 64 MiB.
     pub files_bytes: u64,
-    /// Connections per database and host: 1 to 1000, default 10.
-    pub postgres_connections: u32,
     /// Log lines per second and host: at most 1000000, default 1000.
     pub log_lines_per_second: u32,
 }
 
 impl Limits {
-    pub(super) fn read(section: Section<'_>) -> Self {
-        let limits = Self {
+    pub(super) fn read(section: &Section<'_>) -> Self {
+        Self {
             memory_bytes: section.size("memory"),
             time: section.duration("time"),
             stall: section.duration("stall"),
@@ -51,11 +49,8 @@ impl Limits {
             scratch_bytes: section.size("scratch"),
             storage_bytes: section.size("storage"),
             files_bytes: section.size("files"),
-            postgres_connections: section.count("postgres-connections"),
             log_lines_per_second: section.count("log-lines-per-second"),
-        };
-        section.finish();
-        limits
+        }
     }
 }
 
@@ -63,7 +58,7 @@ impl Default for Limits {
     fn default() -> Self {
         // The reference defines the defaults, so read them as if from an empty section.
         let report = Report::new(Path::new(""), "");
-        Self::read(Section::empty(&report, "service.NAME.limits"))
+        Self::read(&Section::empty(&report, "service.NAME.limits"))
     }
 }
 
@@ -88,7 +83,6 @@ mod tests {
                 scratch_bytes: 16777216,
                 storage_bytes: 67108864,
                 files_bytes: 67108864,
-                postgres_connections: 10,
                 log_lines_per_second: 1000,
             }
         "#]]

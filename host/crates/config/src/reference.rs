@@ -1,16 +1,20 @@
 //! Every key of a cluster file, with its type, default, range and description.
 //!
-//! This table is the single source of these facts. The parser ([`super::section`]) uses it to read
-//! keys and to detect unknown ones, and `bookshop-host config-keys` and the documentation print it.
-//! A key that is not listed here cannot be read.
+//! This table, with the keys that [capabilities](super::capabilities) add to it, is the single
+//! source of these facts. The parser ([`super::section`]) uses it to read keys and to detect
+//! unknown ones, and `bookshop-host config-keys` and the documentation print it. A key that is not
+//! listed cannot be read.
 
+use std::sync::LazyLock;
+
+use super::capabilities::CAPABILITIES;
 use super::key_doc::KeyDoc;
 use super::kind::Kind;
 
 /// Returns all keys. Each table precedes its keys.
 #[must_use]
 pub fn reference() -> &'static [KeyDoc] {
-    KEYS
+    &KEYS
 }
 
 /// Returns the key `name` of `table`, which is empty for the top level.
@@ -19,9 +23,7 @@ pub fn reference() -> &'static [KeyDoc] {
 /// The key is not documented.
 pub(super) fn key(table: &str, name: &str) -> &'static KeyDoc {
     let found = KEYS.iter().find(|doc| below(table, doc.key) == Some(name));
-    found.unwrap_or_else(|| {
-        panic!("the key {name} of [{table}] is missing from config/reference.rs")
-    })
+    found.unwrap_or_else(|| panic!("the key {name} of [{table}] is missing from the reference"))
 }
 
 /// Returns the paths of all keys below `table`, relative to it: `limits`, `limits.memory`.
@@ -37,7 +39,17 @@ fn below(table: &str, key: &'static str) -> Option<&'static str> {
     }
 }
 
-const KEYS: &[KeyDoc] = &[
+static KEYS: LazyLock<Vec<KeyDoc>> = LazyLock::new(|| {
+    let mut keys = CORE_KEYS.to_vec();
+    for (before, added) in CAPABILITIES.iter().flat_map(|it| it.keys) {
+        let index = keys.iter().position(|doc| doc.key == *before);
+        let index = index.expect("capabilities list their keys before existing ones");
+        keys.splice(index..index, added.iter().copied());
+    }
+    keys
+});
+
+const CORE_KEYS: &[KeyDoc] = &[
     KeyDoc::required("cluster", Kind::Table, "[cluster]", "Cluster-wide settings."),
     KeyDoc::required("cluster.name", Kind::Name, "bookshop", "Name of the cluster, shown in status and telemetry."),
     KeyDoc::default(
@@ -382,13 +394,6 @@ const KEYS: &[KeyDoc] = &[
     )
     .within("4KiB", "16GiB"),
     KeyDoc::default(
-        "service.NAME.limits.postgres-connections",
-        Kind::Count,
-        "10",
-        "Maximum number of connections from each host to each database in postgres. Calls wait for a free connection.",
-    )
-    .within("1", "1000"),
-    KeyDoc::default(
         "service.NAME.limits.log-lines-per-second",
         Kind::Count,
         "1000",
@@ -416,11 +421,6 @@ const KEYS: &[KeyDoc] = &[
         Kind::Path,
         "Directory that the component sees as /, read-only. Relative to the cluster file's directory. It must exist on every host that runs the service. Each host reads it when it loads the service.",
     ),
-    KeyDoc::optional(
-        "service.NAME.postgres",
-        Kind::Texts,
-        "PostgreSQL databases that the component uses through bookshop:platform/postgres, under names of its choice: postgres://USER@HOST:PORT/DATABASE. An address with a password must come from a secret: default = { env = \"DATABASE_URL\" }. grants must also list the server: \"tcp:HOST:PORT\". Cannot be combined with replicated.",
-    ),
     KeyDoc::optional("service.NAME.grants", Kind::Grants, "External resources that the component may access. Nothing is granted by default."),
     KeyDoc::optional(
         "service.NAME.links.INTERFACE",
@@ -433,36 +433,6 @@ const KEYS: &[KeyDoc] = &[
         "suggestions",
         "The service to call. It must be defined in this file.",
     ),
-    KeyDoc::optional(
-        "service.NAME.stores",
-        Kind::Stores,
-        "Stores that the component uses through wasi:keyvalue, keyed by the bucket name that it opens. An empty bucket name maps to default. Cannot be combined with replicated.",
-    ),
-    KeyDoc::optional(
-        "store.NAME",
-        Kind::Table,
-        "A durable key-value store, available only to services of any kind that list it in stores. Each operation is atomic and immediately visible on every host. NAME is kebab-case and must differ from every service name.",
-    ),
-    KeyDoc::required(
-        "store.NAME.replicas",
-        Kind::Count,
-        "3",
-        "Number of hosts that hold the store: 1, 3, 5 or 7. Must equal the number of hosts in hosts, or in the file if hosts is unset. The store is available while a majority of them are up.",
-    ),
-    KeyDoc::default("store.NAME.hosts", Kind::Hosts, "all", "Hosts that hold the store."),
-    KeyDoc::optional(
-        "store.NAME.ttl",
-        Kind::Duration,
-        "How long a value lives after its last write, from 1s to 87600h. If unset, values never expire. Changing it affects only later writes.",
-    ),
-    KeyDoc::optional("store.NAME.limits", Kind::Table, "Resource limits of the store."),
-    KeyDoc::default(
-        "store.NAME.limits.storage",
-        Kind::Size,
-        "64MiB",
-        "Maximum size of the store. Each entry counts as its key and value plus about 80 bytes of overhead. With ttl, or for a value above 1 KiB, the overhead and the key count twice. A write that would exceed the limit is rejected with an error that the component can handle.",
-    )
-    .within("4KiB", "64GiB"),
     KeyDoc::optional("telemetry", Kind::Table, "How hosts record traces of the calls that they run, for operators and monitoring tools."),
     KeyDoc::default(
         "telemetry.traces-per-second",

@@ -38,6 +38,24 @@ impl Secret {
     }
 }
 
+/// A table in a service's section whose entries are strings or secrets.
+#[derive(Debug, Clone, Copy)]
+pub struct Table<'a> {
+    /// The table's key in the section.
+    pub key: &'static str,
+    /// The entries written in the cluster file.
+    pub values: &'a BTreeMap<String, String>,
+    /// The entries that each host reads from a secret.
+    pub secrets: &'a BTreeMap<String, Secret>,
+}
+
+impl Table<'_> {
+    /// The key of the `wasi:config` values.
+    pub const CONFIG: &'static str = "config";
+    /// The key of the environment variables.
+    pub const ENV: &'static str = "env";
+}
+
 /// Strings that a component reads through `wasi:config` or as environment variables.
 #[derive(Default)]
 pub(super) struct Settings {

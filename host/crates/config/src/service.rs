@@ -6,6 +6,8 @@ use std::path::{Path, PathBuf};
 use super::artifact::{Artifact, SCHEME};
 use super::build::{Build, RawBuild};
 use super::callers::{self, Callers};
+use super::capabilities::keyvalue::Store;
+use super::capabilities::{CAPABILITIES, Capabilities, ServiceSource};
 use super::environment::{GuestEnvironment, RawGuestEnvironment};
 use super::error::{InvalidValue, KeyLocation, LocatedValue};
 use super::grant::Grant;
@@ -13,11 +15,9 @@ use super::kind::Kind;
 use super::limits::Limits;
 use super::name::{HostName, InterfaceName, ServiceName};
 use super::path;
-use super::postgres::{self, Databases};
 use super::replicated::{RawReplicated, Replicated};
 use super::secret::{Secret, Settings};
 use super::section::Section;
-use super::store::{self, Store};
 use super::swap::Swap;
 use bookshop_types::interface::FunctionName;
 
@@ -64,8 +64,8 @@ pub struct ServiceConfig {
     pub surroundings: GuestEnvironment,
     /// Granted external resources, without duplicates.
     pub grants: Vec<Grant>,
-    /// External databases, by name.
-    pub databases: Databases,
+    /// The settings of individual capabilities.
+    pub capabilities: Capabilities,
     /// Explicit providers for ambiguous imports. All target services exist.
     pub links: BTreeMap<InterfaceName, ServiceName>,
     /// Store-specific settings, if this replicated service is a store.
@@ -223,7 +223,7 @@ pub(super) struct RawService {
     pub settings: Settings,
     pub surroundings: RawGuestEnvironment,
     pub grants: Vec<LocatedValue<Grant>>,
-    pub databases: Settings,
+    pub capabilities: Capabilities,
     pub links: Vec<(InterfaceName, LocatedValue<ServiceName>)>,
     pub store: Option<Store>,
     pub stores: Vec<(String, LocatedValue<ServiceName>)>,
@@ -242,13 +242,14 @@ impl RawService {
         noun(self.store.as_ref())
     }
 
-    pub(crate) fn read(name: Option<ServiceName>, section: Section<'_>) -> Self {
+    pub(crate) fn read(name: Option<ServiceName>, section: Section<'_>, folder: &Path) -> Self {
         let build = section.optional_child("build");
         let makes_output = build
             .as_ref()
             .is_some_and(|it| it.has("command") && !it.has("cargo"));
         let build = build.and_then(RawBuild::read);
-        let service = Self {
+        let limits = section.child("limits");
+        let mut service = Self {
             name,
             wasm: read_wasm(&section, build.as_ref(), makes_output),
             build,
@@ -262,19 +263,28 @@ impl RawService {
                 .map(RawReplicated::read),
             http: section.optional_child("http").map(read_http),
             swap: Swap::read(section.child("swap")),
-            limits: Limits::read(section.child("limits")),
+            limits: Limits::read(&limits),
             settings: Settings::read(&section, "config"),
             surroundings: RawGuestEnvironment::read(&section),
             grants: read_grants(&section),
-            databases: postgres::read(&section),
+            capabilities: Capabilities::default(),
             links: section
                 .named("links", "INTERFACE")
                 .into_iter()
                 .filter_map(read_link)
                 .collect(),
             store: None,
-            stores: store::read_stores(&section),
+            stores: Vec::new(),
         };
+        let source = ServiceSource {
+            section: &section,
+            limits: &limits,
+            folder,
+        };
+        for capability in CAPABILITIES {
+            (capability.read)(&source, &mut service);
+        }
+        limits.finish();
         if let (Some(wasm), Some(RawBuild::Cargo(_))) = (&service.wasm, &service.build)
             && Path::new(&wasm.value).components().count() > 1
         {
@@ -336,7 +346,7 @@ impl RawService {
             config: self.settings.texts,
             surroundings: self.surroundings.complete(folder),
             grants: self.grants.into_iter().map(|grant| grant.value).collect(),
-            databases: Databases::complete(self.databases, folder),
+            capabilities: self.capabilities,
             links: self
                 .links
                 .into_iter()
@@ -444,10 +454,6 @@ fn refuse_beside_replicated(section: &Section<'_>, has_grants: bool) {
     refuse(
         "http",
         "a replicated service cannot serve HTTP, because a response could be sent before its writes are safely on disk; remove this key, and serve HTTP from another service that calls this one",
-    );
-    refuse(
-        "postgres",
-        "a replicated service has no external access, because external effects cannot be rolled back with the call; remove this key, and use the database from another service that calls this one",
     );
     if has_grants {
         refuse(

@@ -191,7 +191,6 @@ fn every_key_is_read() {
                 scratch_bytes: 8192,
                 storage_bytes: 1073741824,
                 files_bytes: 67108864,
-                postgres_connections: 3,
                 log_lines_per_second: 0,
             },
             config: {
@@ -233,14 +232,17 @@ fn every_key_is_read() {
                     name: "REGION",
                 },
             ],
-            databases: Databases {
-                addresses: {
-                    "plain": "postgres://127.0.0.1/shop",
-                },
-                secrets: {
-                    "shop": Env(
-                        "KEY",
-                    ),
+            capabilities: Capabilities {
+                postgres: Postgres {
+                    addresses: {
+                        "plain": "postgres://127.0.0.1/shop",
+                    },
+                    secrets: {
+                        "shop": Env(
+                            "KEY",
+                        ),
+                    },
+                    connections: 3,
                 },
             },
             links: {

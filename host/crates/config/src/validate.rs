@@ -4,6 +4,7 @@
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use super::callers::API;
+use super::capabilities::CAPABILITIES;
 use super::error::{LocatedValue, Report};
 use super::grant::Grant;
 use super::host::RawHost;
@@ -21,9 +22,10 @@ pub(super) fn check(hosts: &[RawHost], services: &[RawService], report: &Report<
         replicas_have_hosts(service, hosts, report);
         callers_exist(service, services, report);
         links_lead_somewhere(service, services, report);
-        stores_exist(service, services, hosts, report);
     }
-    stores_have_names_of_their_own(services, report);
+    for capability in CAPABILITIES {
+        (capability.validate)(hosts, services, report);
+    }
     prefixes_do_not_meet(services, hosts, report);
 }
 
@@ -157,7 +159,7 @@ fn replicas_have_hosts(service: &RawService, hosts: &[RawHost], report: &Report<
 }
 
 /// Returns the largest valid replica count for a number of hosts.
-fn fewer(hosts: usize) -> usize {
+pub(super) fn fewer(hosts: usize) -> usize {
     hosts.saturating_sub(1) / 2 * 2 + 1
 }
 
@@ -224,48 +226,11 @@ fn links_lead_somewhere(service: &RawService, services: &[RawService], report: &
 }
 
 /// Returns the names of the stores, or of the services that are not stores.
-fn named(services: &[RawService], are_stores: bool) -> impl Iterator<Item = &str> {
+pub(super) fn named(services: &[RawService], are_stores: bool) -> impl Iterator<Item = &str> {
     services
         .iter()
         .filter(move |service| service.store.is_some() == are_stores)
         .filter_map(|service| Some(service.name.as_ref()?.as_str()))
-}
-
-fn stores_exist(
-    service: &RawService,
-    services: &[RawService],
-    hosts: &[RawHost],
-    report: &Report<'_>,
-) {
-    let known: Vec<&str> = named(services, true).collect();
-    for (_, store) in &service.stores {
-        let name = store.value.as_str();
-        if known.contains(&name) {
-            continue;
-        }
-        let message = match known.as_slice() {
-            [] => format!(
-                "there is no store \"{name}\"; add a section [store.{name}] with replicas = {}",
-                fewer(hosts.len()).min(3)
-            ),
-            known => unknown("store", name, known, "this file"),
-        };
-        report.add(&store.place, message);
-    }
-}
-
-/// Hosts identify stores and services by name alone, so their names must differ.
-fn stores_have_names_of_their_own(services: &[RawService], report: &Report<'_>) {
-    let known: Vec<&str> = named(services, false).collect();
-    for store in services.iter().filter(|service| service.store.is_some()) {
-        let (Some(name), Some(section)) = (&store.name, &store.wasm) else {
-            continue;
-        };
-        if known.contains(&name.as_str()) {
-            let message = "a service has the same name; rename the store";
-            report.add(&section.place, message);
-        }
-    }
 }
 
 fn prefixes_do_not_meet(services: &[RawService], hosts: &[RawHost], report: &Report<'_>) {

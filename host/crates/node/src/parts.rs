@@ -10,16 +10,13 @@ use bookshop_control::code;
 use bookshop_ingress::http::Route;
 use bookshop_os::Os;
 use bookshop_runtime::compile::Compiler;
-use bookshop_runtime::dns_cache::DnsCache;
 use bookshop_runtime::engine::{self, Allocation, PoolCapacity, Ticker};
 use bookshop_runtime::files::Files;
-use bookshop_runtime::imports::postgres::Pools;
-use bookshop_runtime::imports::sockets::udp::RecentSenders;
+use bookshop_runtime::imports::capability::States;
 use bookshop_runtime::secrets::Secrets;
 use bookshop_runtime::service::Service;
 use bookshop_services::group::GroupHandle;
 use bookshop_services::{Services, Slot, State, supervisor};
-use bookshop_storage::scratch::Scratch;
 use bookshop_storage::volatile::Storage;
 use bookshop_telemetry::{CallStats, Callers, Log, Metrics, ServiceLog, traces};
 use std::collections::BTreeMap;
@@ -149,15 +146,12 @@ fn slots(
             secrets: Secrets::default(),
             is_typed: false,
             files: Files::default(),
-            names: DnsCache::default(),
-            databases: Pools::default(),
             stores: stores(config, service),
-            strangers: RecentSenders::default(),
             closed: Arc::clone(closed),
             figures: CallStats::default(),
             callers: Callers::default(),
             metrics: Metrics::default(),
-            scratch: Scratch::new(service.limits.scratch_bytes),
+            capabilities: States::new(service),
             storage: service.storage.map(|mode| match mode {
                 StorageMode::Volatile => Storage::new(service.limits.storage_bytes),
             }),

@@ -23,7 +23,6 @@ use wasmtime::component::types::{ComponentFunc, ComponentItem};
 pub mod compat;
 pub mod compile;
 pub mod depot;
-pub mod dns_cache;
 pub mod engine;
 pub mod files;
 pub mod imports;

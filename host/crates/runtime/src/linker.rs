@@ -2,7 +2,7 @@
 //! service. Otherwise loading fails.
 
 use crate::compat;
-use crate::imports::{self, StoreData, host_interfaces};
+use crate::imports::{self, StoreData, capability};
 use crate::{Functions, LoadedComponent};
 use bookshop_call::dispatch::ServiceId;
 use bookshop_call::signature::Signature;
@@ -23,13 +23,6 @@ mod tests;
 mod unlinkable;
 
 pub use error::LinkError;
-
-/// Imports that make the host call back, each with the handler interface that the component must
-/// export.
-const CALLED_BACK: [(&str, &str); 1] = [(
-    "bookshop:platform/timers",
-    "bookshop:platform/timer-handler",
-)];
 
 /// The interfaces of daemons, which run as long as their host. The 0.3 functions are `async`, which
 /// allows concurrency.
@@ -85,7 +78,7 @@ impl ServiceLinker {
     /// Fails only on a host bug.
     pub fn new(engine: &Engine) -> wasmtime::Result<Self> {
         let mut base = Linker::new(engine);
-        imports::add_to_linker(&mut base)?;
+        capability::add_to_linker(&mut base)?;
         Ok(Self {
             engine: engine.clone(),
             base,
@@ -116,7 +109,7 @@ impl ServiceLinker {
                 check_platform(service, interface, &import.ty, &exports, &self.engine)?;
                 if let ComponentItem::ComponentInstance(instance) = &import.ty {
                     let functions = imported_functions(&self.engine, interface, instance);
-                    imports::define(&mut linker, interface, &functions)
+                    capability::define(&mut linker, interface, &functions)
                         .map_err(|error| engine_error(&name, &error))?;
                 }
                 continue;
@@ -166,12 +159,12 @@ fn version_error(service: &str, interface: &str) -> Option<LinkError> {
     Some(LinkError::Version {
         service: service.to_owned(),
         interface: interface.to_owned(),
-        available: host_interfaces::other_versions(interface)?,
+        available: capability::other_versions(interface)?,
     })
 }
 
 fn check_offered(service: &str, interface: &str) -> Result<(), LinkError> {
-    if host_interfaces::requirement(interface) != host_interfaces::Requirement::Unknown {
+    if capability::requirement(interface).is_some() {
         return Ok(());
     }
     Err(
@@ -327,7 +320,7 @@ fn check_platform(
 ) -> Result<(), LinkError> {
     let name = || service.name.to_string();
     check_offered(&name(), interface)?;
-    if let Some(line) = host_interfaces::missing_grant(interface, service.into()) {
+    if let Some(line) = capability::missing_setting(interface, service) {
         // A grant would not help with a version that the host lacks.
         return Err(
             version_error(&name(), interface).unwrap_or_else(|| LinkError::NotGranted {
@@ -337,16 +330,12 @@ fn check_platform(
             }),
         );
     }
-    let path = interface::without_version(interface);
     let is_exported = |handler: &str| {
         exports
             .keys()
             .any(|function| interface::without_version(&function.interface) == handler)
     };
-    if let Some((_, handler)) = CALLED_BACK
-        .iter()
-        .find(|(import, handler)| *import == path && !is_exported(handler))
-    {
+    if let Some(handler) = capability::handler(interface).filter(|it| !is_exported(it)) {
         return Err(LinkError::NoHandler {
             service: name(),
             interface: interface.to_owned(),

@@ -1,5 +1,5 @@
-//! The values in a service's `config`, `env` and `postgres` that come from this host instead of the
-//! cluster file.
+//! The values in a service's tables, such as `config` and `env`, that come from this host instead
+//! of the cluster file.
 //!
 //! They are read each time the service is loaded, so `stop` and `start` pick up new values. They
 //! stay in memory and are passed only to the component.
@@ -50,12 +50,15 @@ pub enum SecretError {
     },
 }
 
+/// The secrets of one table, by name.
+type Values = Arc<BTreeMap<String, String>>;
+
 /// The most recently loaded secrets of a service.
 #[derive(Default)]
 pub struct Secrets {
-    config: ArcSwap<BTreeMap<String, String>>,
-    env: ArcSwap<BTreeMap<String, String>>,
-    databases: ArcSwap<BTreeMap<String, String>>,
+    tables: ArcSwap<BTreeMap<&'static str, Values>>,
+    /// Returned before the first load, so that a call need not allocate.
+    empty: Values,
 }
 
 impl Secrets {
@@ -64,39 +67,22 @@ impl Secrets {
     /// # Errors
     /// See [`SecretError`].
     pub fn load(&self, service: &ServiceConfig, os: &Os) -> Result<(), SecretError> {
-        let all = |table: &str, secrets: &BTreeMap<String, Secret>| {
-            let secrets = secrets.iter();
-            let values = secrets.map(|(key, secret)| {
-                let value = read(&format!("{table}.{key}"), secret, os)?;
-                Ok((key.clone(), value))
-            });
-            values.collect::<Result<BTreeMap<_, _>, _>>().map(Arc::new)
-        };
-        let config = all("config", &service.secrets)?;
-        let env = all("env", &service.surroundings.env_secrets)?;
-        let databases = all("postgres", &service.databases.secrets)?;
-        self.config.store(config);
-        self.env.store(env);
-        self.databases.store(databases);
+        let mut tables = BTreeMap::new();
+        for table in service.tables() {
+            let mut values = BTreeMap::new();
+            for (name, secret) in table.secrets {
+                let key = format!("{}.{name}", table.key);
+                values.insert(name.clone(), read(&key, secret, os)?);
+            }
+            tables.insert(table.key, Arc::new(values));
+        }
+        self.tables.store(Arc::new(tables));
         Ok(())
     }
 
-    /// Returns the secrets in `config`.
-    #[must_use]
-    pub fn config(&self) -> Arc<BTreeMap<String, String>> {
-        self.config.load_full()
-    }
-
-    /// Returns the secrets in `env`.
-    #[must_use]
-    pub fn env(&self) -> Arc<BTreeMap<String, String>> {
-        self.env.load_full()
-    }
-
-    /// Returns the secrets in `postgres`.
-    #[must_use]
-    pub fn databases(&self) -> Arc<BTreeMap<String, String>> {
-        self.databases.load_full()
+    /// Returns the secrets in the table `key`, one of [`ServiceConfig::tables`].
+    pub(crate) fn table(&self, key: &str) -> Values {
+        Arc::clone(self.tables.load().get(key).unwrap_or(&self.empty))
     }
 }
 

@@ -1,17 +1,14 @@
 //! Runtime state of a service: configuration, log and metrics. Shared by all its versions and
 //! calls.
 
-use crate::dns_cache::DnsCache;
 use crate::files::protected::ProtectedPaths;
 use crate::files::{Files, ServiceFiles};
-use crate::imports::postgres::Pools;
-use crate::imports::sockets::udp::RecentSenders;
+use crate::imports::capability::States;
 use crate::secrets::Secrets;
 use bookshop_call::dispatch::ServiceId;
 use bookshop_config::{Config, ServiceConfig};
 use bookshop_os::{Os, task};
 use bookshop_replica::published::PublishedState;
-use bookshop_storage::scratch::Scratch;
 use bookshop_storage::volatile::Storage;
 use bookshop_telemetry::{CallStats, Callers, Metrics, ServiceLog};
 use bookshop_types::error_chain::chain;
@@ -31,12 +28,8 @@ pub struct Service {
     pub secrets: Secrets,
     /// The files that the service can read, and its standard input.
     pub files: Files,
-    /// Cached addresses of the host names in its grants.
-    pub names: DnsCache,
-    /// Connection pools for its external databases.
-    pub databases: Pools,
-    /// Recent UDP senders that it may reply to.
-    pub strangers: RecentSenders,
+    /// The state that each capability holds for it, such as connection pools and caches.
+    pub capabilities: States,
     /// Addresses that no grant can open: the cluster's admin interfaces.
     pub closed: Arc<[SocketAddr]>,
     /// The stores that it uses, by bucket name.
@@ -49,8 +42,6 @@ pub struct Service {
     pub callers: Callers,
     /// Custom metrics recorded by the component.
     pub metrics: Metrics,
-    /// Expiring values shared by its calls on this host.
-    pub scratch: Scratch,
     /// Its volatile state, if configured.
     pub storage: Option<Storage>,
     /// Its replicated state, if this host has a replica.

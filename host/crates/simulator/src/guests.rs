@@ -10,18 +10,16 @@ use bookshop_groups::consensus::Engines;
 use bookshop_os::Os;
 use bookshop_replica::published::PublishedState;
 use bookshop_runtime::compile::Compiler;
-use bookshop_runtime::dns_cache::DnsCache;
 use bookshop_runtime::engine::{self, PoolCapacity};
 use bookshop_runtime::files::Files;
 use bookshop_runtime::imports::StoreData;
-use bookshop_runtime::imports::sockets::udp::RecentSenders;
+use bookshop_runtime::imports::capability::States;
 use bookshop_runtime::linker::{Exporter, Exporters, LinkError, ServiceLinker};
 use bookshop_runtime::secrets::Secrets;
 use bookshop_runtime::service::Service;
 use bookshop_runtime::{self as component, Functions, LoadError, LoadedComponent};
 use bookshop_services::version::{MIGRATION_INTERFACE, Version};
 use bookshop_services::{FunctionType, ServiceTypes, Services, Slot, State};
-use bookshop_storage::scratch::Scratch;
 use bookshop_telemetry::{CallStats, Callers, Log, Metrics, ServiceLog};
 use bookshop_values::codec::FunctionTypes;
 use std::collections::BTreeMap;
@@ -227,15 +225,12 @@ impl Guests {
                 secrets: Secrets::default(),
                 is_typed: false,
                 files: Files::default(),
-                names: DnsCache::default(),
-                databases: Default::default(),
                 stores: BTreeMap::new(),
-                strangers: RecentSenders::default(),
                 closed: Arc::new([]),
                 figures: CallStats::default(),
                 callers: Callers::default(),
                 metrics: Metrics::default(),
-                scratch: Scratch::new(guest.config.limits.scratch_bytes),
+                capabilities: States::new(&guest.config),
                 storage: None,
                 published: Some(PublishedState::default()),
                 os: os.clone(),

@@ -1,6 +1,6 @@
 //! Decodes a component's interfaces, functions and requirements, without compiling or running it.
 
-use bookshop_runtime::imports::host_interfaces::{self, ImportGrants, Requirement};
+use bookshop_runtime::imports::capability::{self, Requirement};
 use bookshop_runtime::linker;
 use bookshop_runtime::{self as component, Digest};
 use bookshop_types::interface;
@@ -97,16 +97,13 @@ pub(crate) fn describe(path: &Path, bytes: &[u8]) -> Result<Description, String>
     };
     let mut outside: Vec<&str> = imports
         .iter()
-        .filter_map(|import| host_interfaces::grant_outside(&import.name))
+        .filter_map(|import| capability::grant_line(&import.name))
         .collect();
     outside.dedup();
-    let given = ImportGrants {
-        reaches_outside: is_http || !outside.is_empty(),
-        ..ImportGrants::default()
-    };
+    let reaches_outside = is_http || !outside.is_empty();
     let grants: Vec<&str> = imports
         .iter()
-        .filter_map(|import| host_interfaces::missing_grant(&import.name, given))
+        .filter_map(|import| capability::setting_line(&import.name, reaches_outside))
         .collect::<std::collections::BTreeSet<_>>()
         .into_iter()
         .collect();
@@ -158,16 +155,12 @@ fn interfaces<'a>(
 }
 
 fn provider(name: &str, has_types_only: bool) -> Provider {
-    match host_interfaces::requirement(name) {
-        Requirement::Free => Provider::Host,
-        Requirement::Http
-        | Requirement::Postgres
-        | Requirement::Storage
-        | Requirement::KeyValue
-        | Requirement::Replicated => Provider::Grant,
-        Requirement::Unknown if has_types_only => Provider::Types,
-        Requirement::Unknown if interface::is_platform(name) => Provider::Nobody,
-        Requirement::Unknown => Provider::Service,
+    match capability::requirement(name) {
+        Some(Requirement::Free) => Provider::Host,
+        Some(Requirement::Grant(_) | Requirement::Setting { .. }) => Provider::Grant,
+        None if has_types_only => Provider::Types,
+        None if interface::is_platform(name) => Provider::Nobody,
+        None => Provider::Service,
     }
 }
 

@@ -58,7 +58,7 @@ fn a_component_is_taken_apart() {
             configuration
               [service.book-offers]
               wasm = "book_offers.wasm"
-              # grants = ["http:HOST:PORT"]  # for each server that it asks
+              # grants = ["http:HOST:PORT"]  # one for each server that it calls
 
             WIT (without WASI packages; --wit prints all)
               package root:component;

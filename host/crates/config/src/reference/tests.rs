@@ -28,7 +28,7 @@ fn keys_are_unique_and_their_tables_come_first() {
 
 #[test]
 fn defaults_are_within_their_ranges() {
-    for doc in KEYS {
+    for doc in reference() {
         let Some((least, greatest)) = doc.range else {
             continue;
         };
@@ -91,7 +91,7 @@ fn check(key: &str, expected: Expect) {
 
 #[test]
 fn meanings_are_sentences() {
-    for doc in KEYS {
+    for doc in reference() {
         assert!(
             doc.meaning.ends_with('.') && doc.meaning.len() > 15,
             "{}",

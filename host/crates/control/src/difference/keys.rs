@@ -2,9 +2,7 @@
 //! equal lists.
 
 use super::Side;
-use bookshop_config::{
-    Build, Config, Host, HostName, InstanceMode, Limits, ServiceConfig, StorageMode,
-};
+use bookshop_config::{Build, Config, Host, HostName, InstanceMode, ServiceConfig, StorageMode};
 use bookshop_config::{duration, size};
 use bookshop_runtime::short_digest;
 use std::fmt::Display;
@@ -22,7 +20,6 @@ pub(super) const REPLICAS: &str = "replicated.replicas";
 pub(super) const CONFIG: &str = "config.";
 /// Prefix of the keys in `env`, whose values may be secrets.
 pub(crate) const ENV: &str = "env.";
-const POSTGRES: &str = "postgres.";
 
 /// Placeholder for a value that may be a secret, which readers of changes and history do not need.
 pub(crate) const HIDDEN: &str = "(hidden)";
@@ -169,26 +166,18 @@ pub(super) fn service(side: Side<'_>, service: &ServiceConfig) -> Keys {
         key("swap.errors-max-permille", swap.errors_max_permille),
         key("swap.latency-max-percent", swap.latency_max_percent),
     ]);
-    keys.extend(limits(&service.limits));
+    keys.extend(limits(service));
     if let Some(store) = &service.store {
         keys.extend(store.ttl.map(|ttl| key("ttl", duration::format(ttl))));
         return keys;
     }
-    let around = &service.surroundings;
-    for (table, texts, secrets) in [
-        (CONFIG, &service.config, &service.secrets),
-        (ENV, &around.env, &around.env_secrets),
-        (
-            POSTGRES,
-            &service.databases.addresses,
-            &service.databases.secrets,
-        ),
-    ] {
-        let texts = texts.iter();
-        keys.extend(texts.map(|(name, value)| key(format!("{table}{name}"), format!("{value:?}"))));
-        let secrets = secrets.iter();
-        keys.extend(secrets.map(|(name, secret)| key(format!("{table}{name}"), secret)));
+    for table in service.tables() {
+        let path = |name: &String| format!("{}.{name}", table.key);
+        let (values, secrets) = (table.values.iter(), table.secrets.iter());
+        keys.extend(values.map(|(name, value)| key(path(name), format!("{value:?}"))));
+        keys.extend(secrets.map(|(name, secret)| key(path(name), secret)));
     }
+    let around = &service.surroundings;
     if !around.args.is_empty() {
         keys.push(key("args", format!("{:?}", around.args)));
     }
@@ -202,8 +191,7 @@ pub(super) fn service(side: Side<'_>, service: &ServiceConfig) -> Keys {
     }
     let links = service.links.iter();
     keys.extend(links.map(|(interface, to)| key(format!("links.{interface}"), to)));
-    let stores = service.stores.iter();
-    keys.extend(stores.map(|(bucket, store)| key(format!("stores.{bucket}"), store)));
+    keys.extend(service.capability_values());
     keys
 }
 
@@ -225,8 +213,9 @@ fn code(side: Side<'_>, service: &ServiceConfig) -> Keys {
     keys
 }
 
-fn limits(limits: &Limits) -> [(String, String); 13] {
-    [
+fn limits(service: &ServiceConfig) -> Keys {
+    let limits = &service.limits;
+    let mut keys = vec![
         key("limits.memory", size::format(limits.memory_bytes)),
         key("limits.time", duration::format(limits.time)),
         key("limits.stall", duration::format(limits.stall)),
@@ -238,7 +227,11 @@ fn limits(limits: &Limits) -> [(String, String); 13] {
         key("limits.scratch", size::format(limits.scratch_bytes)),
         key("limits.storage", size::format(limits.storage_bytes)),
         key("limits.files", size::format(limits.files_bytes)),
-        key("limits.postgres-connections", limits.postgres_connections),
-        key("limits.log-lines-per-second", limits.log_lines_per_second),
-    ]
+    ];
+    keys.extend(service.capability_limits());
+    keys.push(key(
+        "limits.log-lines-per-second",
+        limits.log_lines_per_second,
+    ));
+    keys
 }

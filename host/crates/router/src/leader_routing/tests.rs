@@ -9,13 +9,13 @@ use bookshop_os::{Os, task};
 use bookshop_replica::published::PublishedState;
 use bookshop_runtime::LoadedComponent;
 use bookshop_runtime::engine::{self, PoolCapacity};
+use bookshop_runtime::imports::capability::States;
 use bookshop_runtime::linker::{Exporters, ServiceLinker};
 use bookshop_runtime::service::Service;
 use bookshop_services::group::fatal::FatalSignal;
 use bookshop_services::group::{Command, Request, TaskChannels};
 use bookshop_services::version::Version;
 use bookshop_services::{ServiceTypes, Services, State};
-use bookshop_storage::scratch::Scratch;
 use bookshop_telemetry::traces::Traces;
 use bookshop_telemetry::{CallStats, Callers, Log, Metrics, ServiceLog};
 use bookshop_transport::chaos::Chaos;
@@ -201,13 +201,10 @@ fn slot(config: &Config, group: GroupHandle, log: &Log, os: &Os) -> Slot {
         id: ServiceId(0),
         log: ServiceLog::new(log.clone(), Arc::clone(&name), u32::MAX),
         name,
-        scratch: Scratch::new(service.limits.scratch_bytes),
+        capabilities: States::new(&service),
         secrets: Default::default(),
         files: Default::default(),
-        names: Default::default(),
-        databases: Default::default(),
         stores: BTreeMap::new(),
-        strangers: Default::default(),
         is_typed: false,
         closed: Arc::new([]),
         config: service,

@@ -5,10 +5,10 @@
 //! content. Names find the files of other clusters and of `run --data`. Content finds copies and
 //! hard links.
 
-use bookshop_config::postgres::Address;
-use bookshop_config::{Config, Databases, Secret, builtin};
+use crate::imports::capability;
+use bookshop_config::{Config, Secret, ServiceConfig, builtin};
+use bookshop_os::Disk;
 use bookshop_os::disk::{Entry, resolved};
-use bookshop_os::{Disk, process};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
@@ -40,8 +40,8 @@ pub struct ProtectedPaths {
     data: Option<PathBuf>,
     /// Files and directories, with a description of each.
     paths: Vec<(PathBuf, &'static str)>,
-    /// Database addresses can refer to a client key.
-    databases: Vec<Databases>,
+    /// Their settings can refer to further private files, such as client keys.
+    services: Vec<ServiceConfig>,
 }
 
 impl ProtectedPaths {
@@ -56,18 +56,15 @@ impl ProtectedPaths {
         Self {
             data: Some(data.clone()),
             paths: folders.chain([certificates]).chain(secrets).collect(),
-            databases: config
-                .services
-                .iter()
-                .map(|it| it.databases.clone())
-                .collect(),
+            services: config.services.clone(),
         }
     }
 
     /// Resolves links and reads the current keys, tokens and secrets.
     pub(super) fn guard<'a>(&self, disk: &'a dyn Disk) -> Guard<'a> {
         let mut paths = self.paths.clone();
-        let keys = self.databases.iter().flat_map(|it| client_keys(it, disk));
+        let keys = self.services.iter();
+        let keys = keys.flat_map(|it| capability::private_files(it, disk));
         paths.extend(keys.map(|key| (key, SECRET)));
         let mut contents = BTreeMap::new();
         let mut remember = |path: &Path, what| {
@@ -175,32 +172,12 @@ fn by_name(path: &Path, disk: &dyn Disk) -> Option<&'static str> {
 }
 
 fn secret_files(config: &Config) -> impl Iterator<Item = &Path> {
-    let tables = config.services.iter().flat_map(|service| {
-        [
-            &service.secrets,
-            &service.surroundings.env_secrets,
-            &service.databases.secrets,
-        ]
-    });
-    let secrets = tables.flat_map(BTreeMap::values);
+    let tables = config.services.iter().flat_map(ServiceConfig::tables);
+    let secrets = tables.flat_map(|table| table.secrets.values());
     secrets.filter_map(|secret| match secret {
         Secret::File(path) => Some(path.as_path()),
         Secret::Env(_) => None,
     })
-}
-
-/// Returns the `sslkey` files of the database addresses that are readable on this machine.
-fn client_keys(databases: &Databases, disk: &dyn Disk) -> Vec<PathBuf> {
-    let secret = databases
-        .secrets
-        .values()
-        .filter_map(|secret| match secret {
-            Secret::File(path) => String::from_utf8(disk.read(path).ok()?).ok(),
-            Secret::Env(name) => process::variable(name),
-        });
-    let addresses = databases.addresses.values().cloned().chain(secret);
-    let key = |address: String| Address::parse(address.trim()).ok()?.options.key_file;
-    addresses.filter_map(key).collect()
 }
 
 /// Returns where `path` is, or will be once created. Resolves symlinks and `..` in the part that

@@ -1,5 +1,6 @@
 //! `bookshop:platform/changes`: waits for the state of a replicated service to change, on any host.
 
+use crate::imports::capability::{Capability, Link};
 use crate::imports::{CallState, HasCallState, StoreData, lifecycle};
 use bookshop_call::call_error::CallError;
 use bookshop_call::dispatch::{PositionFuture, WaitRequest};
@@ -7,6 +8,12 @@ use std::sync::Arc;
 use std::time::Duration;
 use wasmtime::component::types::ComponentFunc;
 use wasmtime::component::{Accessor, LinkerInstance};
+
+pub(super) const CAPABILITY: Capability = Capability {
+    interfaces: &["bookshop:platform/changes"],
+    link: Link::PerImport(define),
+    ..Capability::DEFAULT
+};
 
 mod generated {
     #![allow(
@@ -22,8 +29,6 @@ mod generated {
 }
 use generated::bookshop::platform::call_error as wit;
 
-/// The interface name, without a version.
-pub(super) const INTERFACE: &str = "bookshop:platform/changes";
 const WAIT: &str = "wait";
 /// The name of the call, from which its trace is derived.
 const CALL: &str = "bookshop:platform/changes@0.1.wait";
@@ -39,7 +44,7 @@ type WaitReturn = (Result<u64, wit::CallError>,);
 ///
 /// # Errors
 /// Fails only on a host bug: the function was defined twice.
-pub(crate) fn define(
+fn define(
     linker: &mut LinkerInstance<'_, StoreData>,
     function: &str,
     ty: &ComponentFunc,

@@ -1,7 +1,16 @@
 //! `bookshop:platform/context`: information about the current call.
 
+use crate::imports::capability::{Capability, Link};
 use crate::imports::{CallState, HasCallState, StateTransaction, StoreData};
-use wasmtime::component::{HasSelf, Linker};
+use wasmtime::component::HasSelf;
+
+pub(super) const CAPABILITY: Capability = Capability {
+    interfaces: &["bookshop:platform/context"],
+    link: Link::Shared(|linker| {
+        context::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
+    }),
+    ..Capability::DEFAULT
+};
 
 mod generated {
     #![allow(
@@ -60,12 +69,4 @@ impl context::Host for CallState {
 
 fn milliseconds(duration: std::time::Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
-}
-
-/// Adds the interface to the linker.
-///
-/// # Errors
-/// Fails only on a host bug: the interface was added twice.
-pub(super) fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
-    context::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

@@ -3,6 +3,7 @@
 //! All files are in memory, so no operation blocks or uses a file descriptor.
 
 use crate::files::{MemoryDirectory, Node};
+use crate::imports::capability::{Capability, Link, WASI_VERSIONS};
 use crate::imports::{CallState, HasCallState, StoreData};
 use std::sync::Arc;
 use std::time::SystemTime;
@@ -16,6 +17,14 @@ use wasmtime_wasi::p2::bindings::filesystem::types::{
 };
 use wasmtime_wasi::p2::pipe::MemoryInputPipe;
 use wasmtime_wasi::p2::{DynInputStream, DynOutputStream, FsError, FsResult};
+
+/// Free to import, because no file is visible without the `files` setting.
+pub(super) const CAPABILITY: Capability = Capability {
+    interfaces: &["wasi:filesystem"],
+    versions: WASI_VERSIONS,
+    link: Link::Shared(add_to_linker),
+    ..Capability::DEFAULT
+};
 
 /// Maximum bytes returned by one read. The guest reads again for the rest.
 const READ_BYTES_MAX: usize = 1 << 20;
@@ -463,7 +472,7 @@ impl types::HostDirectoryEntryStream for CallState {
 ///
 /// # Errors
 /// Fails only on a host bug.
-pub(super) fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
+fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     linker.allow_shadowing(true);
     types::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)?;
     preopens::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)?;

@@ -1,12 +1,17 @@
 //! `bookshop:platform/lifecycle`: notifies a daemon that its host wants it to stop.
 
+use crate::imports::capability::{Capability, Link};
 use crate::imports::{HasCallState, StoreData};
 use tokio::sync::watch;
 use wasmtime::component::types::ComponentFunc;
 use wasmtime::component::{Accessor, LinkerInstance};
 
-/// The interface name, without a version.
-pub(super) const INTERFACE: &str = "bookshop:platform/lifecycle";
+pub(super) const CAPABILITY: Capability = Capability {
+    interfaces: &["bookshop:platform/lifecycle"],
+    link: Link::PerImport(define),
+    ..Capability::DEFAULT
+};
+
 const STOPPING: &str = "stopping";
 const IS_STOPPING: &str = "is-stopping";
 
@@ -15,7 +20,7 @@ const IS_STOPPING: &str = "is-stopping";
 ///
 /// # Errors
 /// Fails only on a host bug: the function was defined twice.
-pub(crate) fn define(
+fn define(
     linker: &mut LinkerInstance<'_, StoreData>,
     function: &str,
     ty: &ComponentFunc,

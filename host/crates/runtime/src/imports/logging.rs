@@ -1,6 +1,7 @@
 //! Sends a guest's `wasi:logging` calls, standard output and standard error to the service's log,
 //! which limits line length and rate.
 
+use crate::imports::capability::{Capability, Link};
 use crate::imports::{CallState, HasCallState, StoreData};
 use crate::service::Service;
 use bookshop_telemetry::output::Output;
@@ -11,9 +12,18 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 use tokio::io::AsyncWrite;
-use wasmtime::component::{HasSelf, Linker};
+use wasmtime::component::HasSelf;
 use wasmtime_wasi::cli::{IsTerminal, StdoutStream};
 use wasmtime_wasi::p2::{OutputStream, Pollable, StreamResult};
+
+pub(super) const CAPABILITY: Capability = Capability {
+    interfaces: &["wasi:logging/logging"],
+    versions: &["0.1.0-draft"],
+    link: Link::Shared(|linker| {
+        logging::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
+    }),
+    ..Capability::DEFAULT
+};
 
 mod generated {
     #![allow(
@@ -46,14 +56,6 @@ impl logging::Host for CallState {
         };
         self.service.log.guest_line(level, &message, fields);
     }
-}
-
-/// Adds the interface to the linker.
-///
-/// # Errors
-/// Fails only on a host bug: the interface was added twice.
-pub(super) fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
-    logging::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }
 
 /// Maximum bytes per write by a guest.

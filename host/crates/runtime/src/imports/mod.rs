@@ -1,7 +1,8 @@
 //! Host imports for guests, and the per-call state that they operate on.
 //!
-//! Calls to other services always go through [`Dispatch`]. Each capability has one file, and
-//! [`host_interfaces`] defines which capabilities need a grant.
+//! Calls to other services always go through [`Dispatch`]. Each capability is one file or
+//! directory, with one entry in the table in [`capability`]. Its per-call state belongs in the
+//! resource table or is created on first use, so that calls that do not use it pay nothing.
 
 use crate::imports::response_commit::ResponseTracker;
 use crate::imports::wasi::Wasi;
@@ -14,34 +15,31 @@ use bookshop_replica::published::Snapshot;
 use bookshop_replica::transaction::{Access, CallTransaction, Effects};
 use bookshop_storage::volatile::Transaction;
 use bookshop_telemetry::Call;
-use bookshop_types::interface::FunctionName;
-use bookshop_types::interface::without_version;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 use wasmtime::ResourceLimiter;
-use wasmtime::component::types::ComponentFunc;
-use wasmtime::component::{Linker, ResourceTable};
+use wasmtime::component::ResourceTable;
 use wasmtime_wasi::{WasiCtxView, WasiView};
 use wasmtime_wasi_http::{WasiHttpCtx, WasiHttpCtxView, WasiHttpView};
 
 pub use bookshop_wasi::StoreData;
 
+pub mod capability;
 mod changes;
 mod config;
 mod context;
 mod files;
-pub mod host_interfaces;
 mod http;
 mod keyvalue;
 mod lifecycle;
 mod logging;
 mod outbox;
-pub mod postgres;
+mod postgres;
 pub mod response_commit;
 mod scratch;
 pub mod service;
-pub mod sockets;
+mod sockets;
 mod storage;
 mod telemetry;
 mod timers;
@@ -345,48 +343,4 @@ impl WasiHttpView for CallState {
             hooks: &mut self.outgoing,
         }
     }
-}
-
-/// Adds all host interfaces except those that [`define`] adds. Grants are checked separately, when
-/// a service is loaded.
-///
-/// # Errors
-/// Fails only on a host bug: an interface was added twice.
-pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
-    bookshop_wasi::add_to_linker(linker)?;
-    response_commit::add_to_linker(linker)?;
-    sockets::add_to_linker(linker)?;
-    files::add_to_linker(linker)?;
-    config::add_to_linker(linker)?;
-    logging::add_to_linker(linker)?;
-    scratch::add_to_linker(linker)?;
-    storage::add_to_linker(linker)?;
-    keyvalue::add_to_linker(linker)?;
-    timers::add_to_linker(linker)?;
-    outbox::add_to_linker(linker)?;
-    postgres::add_to_linker(linker)?;
-    telemetry::add_to_linker(linker)?;
-    context::add_to_linker(linker)
-}
-
-/// Adds `interface` if it is a host interface with functions that may wait. A component can be
-/// built against these with or without `async`, and only its import types show which.
-///
-/// # Errors
-/// Fails only on a host bug: an interface was added twice.
-pub(crate) fn define(
-    linker: &mut Linker<StoreData>,
-    interface: &str,
-    functions: &[(FunctionName, ComponentFunc)],
-) -> wasmtime::Result<()> {
-    let define = match without_version(interface) {
-        changes::INTERFACE => changes::define,
-        lifecycle::INTERFACE => lifecycle::define,
-        _ => return Ok(()),
-    };
-    let mut slot = linker.instance(interface)?;
-    for (function, ty) in functions {
-        define(&mut slot, &function.function, ty)?;
-    }
-    Ok(())
 }

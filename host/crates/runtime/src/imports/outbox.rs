@@ -1,8 +1,18 @@
 //! `bookshop:platform/outbox`: outgoing calls that commit atomically with a command's writes.
 
+use crate::imports::capability::{Capability, Link, Requirement};
 use crate::imports::{CallState, HasCallState, StoreData};
 use bookshop_replica::transaction::Message;
-use wasmtime::component::{HasSelf, Linker};
+use wasmtime::component::HasSelf;
+
+pub(super) const CAPABILITY: Capability = Capability {
+    interfaces: &["bookshop:platform/outbox"],
+    requirement: Requirement::REPLICATED,
+    link: Link::Shared(|linker| {
+        outbox::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
+    }),
+    ..Capability::DEFAULT
+};
 
 mod generated {
     #![allow(
@@ -43,12 +53,4 @@ impl outbox::Host for CallState {
         })?;
         Ok(Ok(()))
     }
-}
-
-/// Adds the interface to the linker.
-///
-/// # Errors
-/// Fails only on a host bug: the interface was added twice.
-pub(super) fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
-    outbox::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

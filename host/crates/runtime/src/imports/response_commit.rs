@@ -10,6 +10,7 @@
 //! handler did up to that point. For WASI 0.2, this module wraps three of wasmtime's
 //! `wasi:http/types` functions. For 0.3, `services::handler` triggers the commits.
 
+use crate::imports::capability::{Capability, Link, WASI_VERSIONS};
 use crate::imports::{CallState, HasCallState, StateTransaction, StoreData};
 use bookshop_call::handler_deadline::HandlerDeadline;
 use bookshop_storage::volatile::CommitError;
@@ -23,6 +24,13 @@ use wasmtime_wasi_http::p2::bindings::http::types::{
 };
 use wasmtime_wasi_http::p2::body::HostOutgoingBody;
 use wasmtime_wasi_http::p2::types::{HostOutgoingResponse, HostResponseOutparam};
+
+pub(super) const CAPABILITY: Capability = Capability {
+    interfaces: &["wasi:http/types"],
+    versions: WASI_VERSIONS,
+    link: Link::Shared(add_to_linker),
+    ..Capability::DEFAULT
+};
 
 /// The name used by wasmtime's bindings. It matches imports of any 0.2 version.
 const TYPES: &str = "wasi:http/types@0.2.12";
@@ -182,7 +190,7 @@ fn finish(
 ///
 /// # Errors
 /// Fails only on a host bug: the names are not functions of an interface.
-pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
+fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     linker.allow_shadowing(true);
     let mut types = linker.instance(TYPES)?;
     types.func_wrap("[static]response-outparam.set", begin)?;

@@ -1,9 +1,19 @@
 //! `bookshop:platform/scratch`: expiring values shared by the calls of one service on this host.
 
+use crate::imports::capability::{Capability, Link, State};
 use crate::imports::{CallState, HasCallState, StoreData};
-use bookshop_storage::scratch::ScratchError;
+use bookshop_storage::scratch::{Scratch, ScratchError};
 use std::time::Duration;
-use wasmtime::component::{HasSelf, Linker};
+use wasmtime::component::HasSelf;
+
+pub(super) const CAPABILITY: Capability = Capability {
+    interfaces: &["bookshop:platform/scratch"],
+    link: Link::Shared(|linker| {
+        scratch::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
+    }),
+    state: Some(|service| State::new(Scratch::new(service.limits.scratch_bytes))),
+    ..Capability::DEFAULT
+};
 
 mod generated {
     #![allow(
@@ -29,10 +39,17 @@ impl From<ScratchError> for scratch::ScratchError {
     }
 }
 
+impl CallState {
+    /// Returns the expiring values that the service's calls share on this host.
+    pub(super) fn scratch(&self) -> &Scratch {
+        self.service.capabilities.get()
+    }
+}
+
 impl scratch::Host for CallState {
     fn get(&mut self, key: String) -> Option<(Vec<u8>, u64)> {
         let now = self.service.os.clock.monotonic();
-        let (bytes, revision) = self.service.scratch.get(now, &key)?;
+        let (bytes, revision) = self.scratch().get(now, &key)?;
         Some((bytes.to_vec(), revision))
     }
 
@@ -47,22 +64,11 @@ impl scratch::Host for CallState {
             self.service.os.clock.monotonic(),
             Duration::from_millis(ttl_ms),
         );
-        Ok(self
-            .service
-            .scratch
-            .put_if(now, &key, revision, value, ttl)?)
+        Ok(self.scratch().put_if(now, &key, revision, value, ttl)?)
     }
 
     fn delete_if(&mut self, key: String, revision: u64) -> Result<(), scratch::ScratchError> {
         let now = self.service.os.clock.monotonic();
-        Ok(self.service.scratch.delete_if(now, &key, revision)?)
+        Ok(self.scratch().delete_if(now, &key, revision)?)
     }
-}
-
-/// Adds the interface to the linker.
-///
-/// # Errors
-/// Fails only on a host bug: the interface was added twice.
-pub(super) fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
-    scratch::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

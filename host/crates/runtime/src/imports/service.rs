@@ -4,6 +4,7 @@
 //! to the host. An `async` import lets the caller continue. A synchronous import suspends the
 //! caller's store until the result arrives, which is fine because a store serves only one call.
 
+use crate::imports::capability::Capability;
 use crate::imports::{CallState, HasCallState, StoreData};
 use bookshop_call::call_error::{CallError, ErrorPlace};
 use bookshop_call::dispatch::{CallFuture, CallLocality, Invocation, ServiceId};
@@ -12,6 +13,12 @@ use bookshop_values::payload::Payload;
 use std::sync::Arc;
 use wasmtime::component::types::ComponentFunc;
 use wasmtime::component::{Accessor, LinkerInstance, Val};
+
+/// The error type of calls between services.
+pub(super) const CALL_ERROR: Capability = Capability {
+    interfaces: &["bookshop:platform/call-error"],
+    ..Capability::DEFAULT
+};
 
 /// An imported function and the service that exports it.
 struct Link {

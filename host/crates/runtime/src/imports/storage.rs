@@ -1,10 +1,34 @@
 //! `bookshop:platform/storage`: the service's ordered key-value state. A call's writes commit
 //! atomically when it succeeds.
 
+use crate::imports::capability::{Capability, Link, REPLICATED_LINE, Requirement};
 use crate::imports::{CallState, HasCallState, NoState, StateTransaction, StoreData};
+use bookshop_config::ServiceConfig;
 use bookshop_replica::transaction::{CallTransaction, TransactionError};
 use bookshop_storage::volatile::{Full, Transaction};
-use wasmtime::component::{HasSelf, Linker};
+use wasmtime::component::HasSelf;
+
+pub(super) const VOLATILE_LINE: &str = r#"storage = "volatile""#;
+
+pub(super) const CAPABILITY: Capability = Capability {
+    interfaces: &["bookshop:platform/storage"],
+    requirement: Requirement::Setting {
+        is_met: has_state,
+        line: |reaches_outside| match reaches_outside {
+            true => VOLATILE_LINE,
+            false => REPLICATED_LINE,
+        },
+    },
+    link: Link::Shared(|linker| {
+        storage::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
+    }),
+    ..Capability::DEFAULT
+};
+
+/// Returns whether a service has state of either kind.
+pub(super) fn has_state(service: &ServiceConfig) -> bool {
+    service.storage.is_some() || service.replicated.is_some()
+}
 
 mod generated {
     #![allow(
@@ -160,12 +184,4 @@ impl storage::Host for CallState {
         let (bytes, bytes_max) = self.place()?.usage();
         Ok(storage::Usage { bytes, bytes_max })
     }
-}
-
-/// Adds the interface to the linker.
-///
-/// # Errors
-/// Fails only on a host bug: the interface was added twice.
-pub(super) fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
-    storage::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

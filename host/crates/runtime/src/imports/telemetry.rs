@@ -3,11 +3,20 @@
 //! A command of a replicated service runs once, on the leader, so it is counted there like any
 //! other call. A span costs nothing unless the call's trace is recorded.
 
+use crate::imports::capability::{Capability, Link};
 use crate::imports::{CallState, HasCallState, StoreData};
 use bookshop_telemetry::metrics::{Change, Labels};
 use bookshop_telemetry::traces::Part;
 use std::collections::BTreeMap;
-use wasmtime::component::{HasSelf, Linker, Resource};
+use wasmtime::component::{HasSelf, Resource};
+
+pub(super) const CAPABILITY: Capability = Capability {
+    interfaces: &["bookshop:platform/telemetry"],
+    link: Link::Shared(|linker| {
+        telemetry::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
+    }),
+    ..Capability::DEFAULT
+};
 
 mod generated {
     #![allow(
@@ -112,12 +121,4 @@ impl telemetry::HostSpan for CallState {
         }
         Ok(())
     }
-}
-
-/// Adds the interface to the linker.
-///
-/// # Errors
-/// Fails only on a host bug: the interface was added twice.
-pub(super) fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
-    telemetry::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

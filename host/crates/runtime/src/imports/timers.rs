@@ -1,7 +1,18 @@
 //! `bookshop:platform/timers`: timers that are as durable as the service's state.
 
+use crate::imports::capability::{Capability, Link, Requirement};
 use crate::imports::{CallState, HasCallState, StoreData};
-use wasmtime::component::{HasSelf, Linker};
+use wasmtime::component::HasSelf;
+
+pub(super) const CAPABILITY: Capability = Capability {
+    interfaces: &["bookshop:platform/timers"],
+    requirement: Requirement::REPLICATED,
+    link: Link::Shared(|linker| {
+        timers::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
+    }),
+    handler: Some("bookshop:platform/timer-handler"),
+    ..Capability::DEFAULT
+};
 
 mod generated {
     #![allow(
@@ -26,12 +37,4 @@ impl timers::Host for CallState {
     fn cancel(&mut self, key: String) -> wasmtime::Result<bool> {
         Ok(self.work()?.cancel_timer(key)?)
     }
-}
-
-/// Adds the interface to the linker.
-///
-/// # Errors
-/// Fails only on a host bug: the interface was added twice.
-pub(super) fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
-    timers::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

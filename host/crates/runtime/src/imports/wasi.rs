@@ -1,10 +1,11 @@
 //! The WASI context of one call: the host's clocks and randomness, output to the log, no files, and
 //! only granted sockets.
 
+use crate::imports::capability::{Capability, Link, WASI_VERSIONS};
 use crate::imports::logging::GuestOutput;
 use crate::imports::sockets;
 use crate::service::Service;
-use bookshop_config::Grant;
+use bookshop_config::{Grant, Table};
 use bookshop_os::{Clock, Entropy, process};
 use bookshop_telemetry::{Call, Level};
 use rand_core::TryRng;
@@ -13,6 +14,21 @@ use std::sync::Arc;
 use std::time::Duration;
 use wasmtime_wasi::p2::pipe::MemoryInputPipe;
 use wasmtime_wasi::{HostMonotonicClock, HostWallClock, WasiCtx, WasiCtxBuilder};
+
+/// Links all of wasmtime's WASI, including the packages that other capabilities restrict.
+pub(super) const CAPABILITY: Capability = Capability {
+    interfaces: &["wasi:cli", "wasi:clocks", "wasi:random"],
+    versions: WASI_VERSIONS,
+    link: Link::Shared(bookshop_wasi::add_to_linker),
+    ..Capability::DEFAULT
+};
+
+/// WASI 0.3 has no `wasi:io`.
+pub(super) const IO: Capability = Capability {
+    interfaces: &["wasi:io"],
+    versions: &["0.2.x"],
+    ..Capability::DEFAULT
+};
 
 /// Maximum random bytes per request. More than any guest needs, yet small enough to block the
 /// thread for only a fraction of a second.
@@ -118,7 +134,7 @@ fn surround(builder: &mut WasiCtxBuilder, service: &Service, called: &str) {
             builder.env(name, value);
         }
     }
-    let secrets = service.secrets.env();
+    let secrets = service.secrets.table(Table::ENV);
     for (name, value) in around.env.iter().chain(&*secrets) {
         builder.env(name, value);
     }

@@ -2,7 +2,7 @@
 
 use super::{ServiceLinker, check_offered, imported_functions, refused_import};
 use crate::compat;
-use crate::imports::{self, StoreData, host_interfaces};
+use crate::imports::{StoreData, capability};
 use bookshop_types::interface;
 use std::collections::BTreeMap;
 use wasmtime::component::types::ComponentItem;
@@ -28,7 +28,7 @@ impl ServiceLinker {
             };
             let reason = match interface::is_platform(name) {
                 true if check_offered("", name).is_err() => Some(not_offered(name)),
-                true => imports::define(&mut linker, name, &functions)
+                true => capability::define(&mut linker, name, &functions)
                     .err()
                     .map(|it| it.to_string()),
                 false => functions.iter().find_map(|(_, ty)| compat::not_a_value(ty)),
@@ -50,7 +50,7 @@ impl ServiceLinker {
                     Ok(refused)
                 };
             };
-            let reason = match host_interfaces::other_versions(&name) {
+            let reason = match capability::other_versions(&name) {
                 Some(_) => not_offered(&name),
                 None => error
                     .chain()
@@ -112,6 +112,5 @@ impl ServiceLinker {
 }
 
 fn not_offered(name: &str) -> String {
-    host_interfaces::other_versions(name)
-        .unwrap_or_else(|| "the host has no such interface".to_owned())
+    capability::other_versions(name).unwrap_or_else(|| "the host has no such interface".to_owned())
 }

@@ -5,6 +5,8 @@
 //! interface versions that components are built against. Rejections are returned as error values,
 //! and a rejected operation writes nothing.
 
+use crate::imports::capability::{Capability, Link, Requirement};
+use crate::imports::storage::has_state;
 use crate::imports::{CallState, NoState, StoreData};
 use bookshop_call::dispatch::ServiceId;
 use wasmtime::component::{Linker, Resource, ResourceTableError};
@@ -14,6 +16,24 @@ mod draft2;
 mod number;
 mod state_bucket;
 mod store_bucket;
+
+/// Valid for every service, whatever its other settings.
+pub(super) const STORES_LINE: &str = r#"stores = { default = "STORE" } # and a section [store.STORE] with replicas = 1, or 3 on three hosts"#;
+
+pub(super) const CAPABILITY: Capability = Capability {
+    interfaces: &[
+        "wasi:keyvalue/store",
+        "wasi:keyvalue/atomics",
+        "wasi:keyvalue/batch",
+    ],
+    versions: &["0.2.0-draft", "0.2.0-draft2"],
+    requirement: Requirement::Setting {
+        is_met: |service| has_state(service) || !service.stores.is_empty(),
+        line: |_| STORES_LINE,
+    },
+    link: Link::Shared(add_to_linker),
+    ..Capability::DEFAULT
+};
 
 /// An open bucket.
 #[allow(unreachable_pub, reason = "the generated bindings re-export it")]
@@ -173,7 +193,7 @@ impl CallState {
 ///
 /// # Errors
 /// Fails only on a host bug: an interface was added twice.
-pub(super) fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
+fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     draft::add_to_linker(linker)?;
     draft2::add_to_linker(linker)
 }

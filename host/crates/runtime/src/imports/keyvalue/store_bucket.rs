@@ -105,7 +105,7 @@ impl CallState {
     /// is also the result if the cursor's key has been deleted.
     async fn after_cursor(&mut self, id: ServiceId, cursor: u64) -> Result<Option<String>, Fault> {
         let now = self.service.os.clock.monotonic();
-        let known = self.service.scratch.get(now, &cursor_key(id, cursor));
+        let known = self.scratch().get(now, &cursor_key(id, cursor));
         if let Some((after, _)) = known {
             return Ok(Some(String::from_utf8_lossy(&after).into_owned()));
         }
@@ -127,7 +127,7 @@ impl CallState {
 
     /// Caches a cursor's position. If the scratch space is full, the next lookup scans again.
     fn remember(&self, id: ServiceId, cursor: u64, after: &str) {
-        let (now, scratch) = (self.service.os.clock.monotonic(), &self.service.scratch);
+        let (now, scratch) = (self.service.os.clock.monotonic(), self.scratch());
         let key = cursor_key(id, cursor);
         let revision = scratch.get(now, &key).map(|(_, revision)| revision);
         let _ = scratch.put_if(now, &key, revision, after.into(), CURSOR_AGE);

@@ -11,7 +11,7 @@ use super::database::{self, Database, Session};
 use super::value::{self, Description};
 use super::wire::{Fault, ROWS_BYTES_MAX, Status, Wire};
 use super::{Error, Outage, Outcome, Refusal, Value, login};
-use bookshop_config::postgres::Target;
+use bookshop_config::capabilities::postgres::Target;
 use bookshop_os::task::Spawner;
 use postgres_protocol::escape::escape_literal;
 use postgres_protocol::message::backend::Message;

@@ -4,7 +4,7 @@
 use super::login::{self, CancelKey};
 use super::tls::{self, Tls};
 use super::wire::{Fault, Stream, Wire};
-use bookshop_config::postgres::{Address, Server, SslMode, Target};
+use bookshop_config::capabilities::postgres::{Address, Server, SslMode, Target};
 use bookshop_os::Os;
 use bookshop_os::clock::{Elapsed, timeout};
 use bookshop_os::connect::connect;

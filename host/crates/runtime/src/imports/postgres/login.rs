@@ -1,7 +1,7 @@
 //! Starts a session: the startup message, then password, MD5 or SCRAM authentication.
 
 use super::wire::{Fault, Wire};
-use bookshop_config::postgres::{Binding, Options};
+use bookshop_config::capabilities::postgres::{Binding, Options};
 use bookshop_os::process;
 use fallible_iterator::FallibleIterator;
 use postgres_protocol::authentication::md5_hash;

@@ -5,13 +5,15 @@
 //! [`value`] converts parameters and results. [`database`] opens connections, and [`wire`]
 //! exchanges protocol messages.
 
+use crate::imports::capability::{Capability, Link, Requirement, State};
 use crate::imports::{CallState, HasCallState, StoreData};
 use crate::secrets;
 use crate::service::Service;
-use bookshop_config::postgres::{Address, Server};
-use bookshop_config::{Grant, ServiceConfig};
-use bookshop_os::{Disk, Os};
-use wasmtime::component::{HasSelf, Linker, Resource};
+use bookshop_config::capabilities::postgres::{Address, Server};
+use bookshop_config::{Grant, Secret, ServiceConfig};
+use bookshop_os::{Disk, Os, process};
+use std::path::PathBuf;
+use wasmtime::component::{HasSelf, Resource};
 
 mod certificate;
 mod connection;
@@ -24,8 +26,21 @@ mod transaction;
 mod value;
 mod wire;
 
-pub use pool::Pools;
-pub use transaction::Transaction;
+use transaction::Transaction;
+
+pub(super) const GRANT_LINE: &str = r#"postgres = { default = { env = "DATABASE_URL" } }  # and grants = ["tcp:HOST:PORT"] for the server"#;
+
+pub(super) const CAPABILITY: Capability = Capability {
+    interfaces: &["bookshop:platform/postgres"],
+    requirement: Requirement::Grant(GRANT_LINE),
+    link: Link::Shared(|linker| {
+        postgres::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
+    }),
+    state: Some(|_| State::new(pool::Pools::default())),
+    check: check_addresses,
+    private_files: client_keys,
+    ..Capability::DEFAULT
+};
 
 mod generated {
     #![allow(
@@ -38,7 +53,7 @@ mod generated {
         inline: "package host:postgres; world imports { import bookshop:platform/postgres@0.1.0; }",
         world: "host:postgres/imports",
         imports: { default: async | trappable },
-        with: { "bookshop:platform/postgres.transaction": crate::imports::postgres::Transaction },
+        with: { "bookshop:platform/postgres.transaction": crate::imports::postgres::transaction::Transaction },
         additional_derives: [PartialEq],
     });
 }
@@ -83,9 +98,10 @@ fn not_granted<'a>(address: &'a Address, service: &ServiceConfig) -> Option<&'a 
 ///
 /// # Errors
 /// A human-readable description of the first problem. It contains no part of a password.
-pub fn check_addresses(service: &ServiceConfig, os: &Os) -> Result<(), String> {
-    let mut addresses = service.databases.addresses.clone();
-    for (name, secret) in &service.databases.secrets {
+fn check_addresses(service: &ServiceConfig, os: &Os) -> Result<(), String> {
+    let databases = &service.capabilities.postgres;
+    let mut addresses = databases.addresses.clone();
+    for (name, secret) in &databases.secrets {
         addresses.extend(secrets::read(name, secret, os).map(|text| (name.clone(), text)));
     }
     addresses.iter().try_for_each(|(name, text)| {
@@ -104,6 +120,21 @@ fn check_address(text: &str, service: &ServiceConfig, disk: &dyn Disk) -> Result
     }
     let mut secured = address.servers.iter().filter(|it| address.requires_tls(it));
     secured.try_for_each(|server| tls::Tls::verified(server, &address.options, disk).map(drop))
+}
+
+/// Returns the `sslkey` files of the database addresses that are readable on this machine.
+fn client_keys(service: &ServiceConfig, disk: &dyn Disk) -> Vec<PathBuf> {
+    let databases = &service.capabilities.postgres;
+    let secret = databases
+        .secrets
+        .values()
+        .filter_map(|secret| match secret {
+            Secret::File(path) => String::from_utf8(disk.read(path).ok()?).ok(),
+            Secret::Env(name) => process::variable(name),
+        });
+    let addresses = databases.addresses.values().cloned().chain(secret);
+    let key = |address: String| Address::parse(address.trim()).ok()?.options.key_file;
+    addresses.filter_map(key).collect()
 }
 
 impl postgres::HostTransaction for CallState {
@@ -137,12 +168,4 @@ impl postgres::HostTransaction for CallState {
         self.table.delete(transaction)?.rollback().await;
         Ok(())
     }
-}
-
-/// Adds the interface to the linker.
-///
-/// # Errors
-/// Fails only on a host bug: the interface was added twice.
-pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
-    postgres::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)
 }

@@ -5,7 +5,7 @@ use super::database::Database;
 use super::{Error, Outage, not_granted};
 use crate::imports::sockets::refused;
 use crate::service::Service;
-use bookshop_config::postgres::Address;
+use bookshop_config::capabilities::postgres::{Address, KEY};
 use bookshop_os::clock::{Elapsed, timeout};
 use deadpool::managed::{Manager, Metrics, Object, Pool, PoolError, RecycleError, RecycleResult};
 use std::collections::BTreeMap;
@@ -21,7 +21,7 @@ const CONNECT_MARGIN: Duration = Duration::from_secs(1);
 
 /// The pools of one service, by database name.
 #[derive(Default)]
-pub struct Pools(Mutex<BTreeMap<String, PoolEntry>>);
+pub(super) struct Pools(Mutex<BTreeMap<String, PoolEntry>>);
 
 #[derive(Clone)]
 struct PoolEntry {
@@ -152,9 +152,9 @@ fn unusable(service: &Service, name: &str, problem: &str) -> Error {
 }
 
 fn known(service: &Service, name: &str) -> Result<PoolEntry, Error> {
-    let secrets = service.secrets.databases();
-    let in_file = &service.config.databases.addresses;
-    let Some(address) = in_file.get(name).or_else(|| secrets.get(name)) else {
+    let secrets = service.secrets.table(KEY);
+    let config = &service.config.capabilities.postgres;
+    let Some(address) = config.addresses.get(name).or_else(|| secrets.get(name)) else {
         let line = format!("the service has no database {name}");
         let own = &service.name;
         service.log.warn(&format!(
@@ -162,14 +162,14 @@ fn known(service: &Service, name: &str) -> Result<PoolEntry, Error> {
         ));
         return Err(Error::NotConfigured(line));
     };
-    let mut pools = service.databases.lock();
+    let mut pools = service.capabilities.get::<Pools>().lock();
     if let Some(known) = pools.get(name).filter(|known| known.address == *address) {
         return Ok(known.clone());
     }
     let parsed = Address::parse(address).map_err(|error| unusable(service, name, &error))?;
     let closed = Arc::clone(&service.closed);
     let database = Arc::new(Database::new(parsed, closed, service.os.clone()));
-    let most = service.config.limits.postgres_connections as usize;
+    let most = config.connections as usize;
     let pool = Pool::builder(Connector(Arc::clone(&database))).max_size(most);
     let known = PoolEntry {
         address: address.clone(),

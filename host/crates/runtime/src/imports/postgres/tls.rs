@@ -2,7 +2,7 @@
 
 use super::certificate::{Verification, Verifier};
 use super::wire::Stream;
-use bookshop_config::postgres::{Options, Server, SslMode};
+use bookshop_config::capabilities::postgres::{Options, Server, SslMode};
 use bookshop_os::network::TcpStream;
 use bookshop_os::{Disk, trust};
 use bytes::BytesMut;

@@ -3,7 +3,7 @@
 //! A `udp:` grant allows sending to and receiving from that address. A `listen-udp:` grant allows
 //! receiving from any sender on that address, and replying to recent senders.
 
-use super::{GrantCheck, refused, resolves_to};
+use super::{GrantCheck, Sockets, refused, resolves_to};
 use crate::imports::CallState;
 use crate::service::Service;
 use bookshop_config::Grant;
@@ -22,7 +22,7 @@ const STRANGERS_MAX: usize = 1_024;
 
 /// Recent senders to a service, most recent last.
 #[derive(Default)]
-pub struct RecentSenders(Mutex<VecDeque<SocketAddr>>);
+pub(super) struct RecentSenders(Mutex<VecDeque<SocketAddr>>);
 
 impl RecentSenders {
     fn wrote(&self, address: SocketAddr) {
@@ -73,10 +73,10 @@ pub(super) fn check(
             is_granted
         }
         SocketAddrUse::UdpReceive if may_listen(service) => {
-            service.strangers.wrote(address);
+            Sockets::of(service).senders.wrote(address);
             true
         }
-        SocketAddrUse::UdpSend if service.strangers.has(address) => true,
+        SocketAddrUse::UdpSend if Sockets::of(service).senders.has(address) => true,
         _ => return corresponds(service, address, purpose),
     };
     Box::pin(std::future::ready(is_allowed))

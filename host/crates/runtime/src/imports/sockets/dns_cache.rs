@@ -23,7 +23,7 @@ const ADDRESSES_MAX: usize = 256;
 /// The cache of one service on one host. It holds only granted names, so the configuration bounds
 /// its size.
 #[derive(Default)]
-pub struct DnsCache(Mutex<BTreeMap<String, DnsEntry>>);
+pub(super) struct DnsCache(Mutex<BTreeMap<String, DnsEntry>>);
 
 #[derive(Default)]
 struct DnsEntry {
@@ -37,7 +37,7 @@ impl DnsCache {
     ///
     /// # Errors
     /// The resolver's error.
-    pub async fn look_up(&self, name: &str, os: &Os) -> io::Result<Vec<IpAddr>> {
+    pub(super) async fn look_up(&self, name: &str, os: &Os) -> io::Result<Vec<IpAddr>> {
         let found = os.network.resolve(name).await;
         let now = os.clock.monotonic();
         let mut names = self.lock();
@@ -55,7 +55,7 @@ impl DnsCache {
     }
 
     /// Returns whether `name` resolves to `address`, or did so recently.
-    pub async fn has(&self, name: &str, address: IpAddr, os: &Os) -> bool {
+    pub(super) async fn has(&self, name: &str, address: IpAddr, os: &Os) -> bool {
         let now = os.clock.monotonic();
         if let Some(known) = self.lock().get(name) {
             let is_it = |(other, until): &(IpAddr, Duration)| *other == address && *until > now;

@@ -1,5 +1,6 @@
 //! Outgoing HTTP, restricted to `http:HOST:PORT` grants.
 
+use crate::imports::capability::{Capability, Requirement, WASI_VERSIONS};
 use crate::imports::sockets::refused;
 use crate::service::Service;
 use bookshop_call::envelope::Envelope;
@@ -11,6 +12,18 @@ use std::sync::Arc;
 use wasmtime_wasi_http::{Error, RequestOptions, WasiBody, WasiHttpHooks};
 
 mod send;
+
+pub(super) const GRANT_LINE: &str =
+    r#"grants = ["http:HOST:PORT"]  # one for each server that it calls"#;
+
+/// Grants are checked on use, because libraries import these interfaces even in components that
+/// never send a request.
+pub(super) const CAPABILITY: Capability = Capability {
+    interfaces: &["wasi:http/outgoing-handler", "wasi:http/client"],
+    versions: WASI_VERSIONS,
+    requirement: Requirement::Grant(GRANT_LINE),
+    ..Capability::DEFAULT
+};
 
 /// Sends the outgoing requests of a service.
 pub(super) struct Outgoing {

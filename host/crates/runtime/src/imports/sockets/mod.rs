@@ -1,6 +1,7 @@
 //! `wasi:sockets`: enforces the grants for addresses and name lookups. Each refusal is written to
 //! the service's log, with the grant that would allow it.
 
+use crate::imports::capability::{Capability, Link, State, WASI_VERSIONS};
 use crate::imports::{CallState, HasCallState, StoreData};
 use crate::service::Service;
 use bookshop_config::Grant;
@@ -20,15 +21,44 @@ use wasmtime_wasi::p3::bindings::sockets::ip_name_lookup as p3;
 use wasmtime_wasi::p3::bindings::sockets::types::IpAddress as P3Address;
 use wasmtime_wasi::sockets::{SocketAddrUse, WasiSocketsView};
 
-pub mod udp;
+mod dns_cache;
+mod udp;
 mod wasi_p3;
 
+/// Free to import, because every address is rejected without a grant.
+pub(super) const CAPABILITY: Capability = Capability {
+    interfaces: &["wasi:sockets"],
+    versions: WASI_VERSIONS,
+    link: Link::Shared(add_to_linker),
+    state: Some(|_| State::new(Sockets::default())),
+    ..Capability::DEFAULT
+};
+
+/// The socket state of one service.
+#[derive(Default)]
+struct Sockets {
+    /// Cached addresses of the host names in its grants.
+    names: dns_cache::DnsCache,
+    /// Recent UDP senders that it may reply to.
+    senders: udp::RecentSenders,
+}
+
+impl Sockets {
+    fn of(service: &Service) -> &Self {
+        service.capabilities.get()
+    }
+}
+
 /// The result of the address check that wasmtime runs before each socket operation.
-pub type GrantCheck = Pin<Box<dyn Future<Output = bool> + Send + Sync>>;
+pub(super) type GrantCheck = Pin<Box<dyn Future<Output = bool> + Send + Sync>>;
 
 /// Checks whether a service may use `address` for `purpose`.
 #[must_use]
-pub fn check(service: &Arc<Service>, address: SocketAddr, purpose: SocketAddrUse) -> GrantCheck {
+pub(super) fn check(
+    service: &Arc<Service>,
+    address: SocketAddr,
+    purpose: SocketAddrUse,
+) -> GrantCheck {
     let refuse = |what: &str, grant: Option<&str>| -> GrantCheck {
         refused(service, what, grant);
         Box::pin(std::future::ready(false))
@@ -104,7 +134,11 @@ fn resolves_to(service: &Arc<Service>, names: Vec<String>, address: IpAddr) -> G
     // Spawn a task, because wasmtime requires a `Sync` future and a lookup is not `Sync`.
     let asked: Task<bool> = task::spawn(async move {
         for name in names {
-            if service.names.has(&name, address, &service.os).await {
+            if Sockets::of(&service)
+                .names
+                .has(&name, address, &service.os)
+                .await
+            {
                 return true;
             }
         }
@@ -116,14 +150,14 @@ fn resolves_to(service: &Arc<Service>, names: Vec<String>, address: IpAddr) -> G
 /// Describes a refused connection to an admin interface. Components run as the same user as the
 /// operator, so the interface would accept them as operators.
 #[must_use]
-pub fn closed(address: SocketAddr) -> String {
+pub(super) fn closed(address: SocketAddr) -> String {
     format!(
         "a connection to {address}, a host's admin interface, which gives full control of the cluster"
     )
 }
 
 /// Logs a refused operation for the operator, with the grant that would allow it.
-pub fn refused(service: &Service, what: &str, grant: Option<&str>) {
+pub(super) fn refused(service: &Service, what: &str, grant: Option<&str>) {
     let name = &service.name;
     let remedy = grant.map(|grant| match service.config.replicated {
         None if service.is_typed => format!("; to allow it, add --grant {grant}"),
@@ -141,7 +175,7 @@ pub fn refused(service: &Service, what: &str, grant: Option<&str>) {
 ///
 /// # Errors
 /// Fails only on a host bug.
-pub fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
+fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     linker.allow_shadowing(true);
     ip_name_lookup::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)?;
     tcp_create_socket::add_to_linker::<_, HasSelf<CallState>>(linker, StoreData::state_mut)?;
@@ -220,7 +254,10 @@ fn look_up(service: &Arc<Service>, name: &str) -> Result<Task<LookupResult>, Err
     }
     let service = Arc::clone(service);
     Ok(task::spawn(async move {
-        let found = service.names.look_up(&name, &service.os).await;
+        let found = Sockets::of(&service)
+            .names
+            .look_up(&name, &service.os)
+            .await;
         found.map_err(|error| {
             let line = format!("cannot resolve {name}: {error}");
             service.log.warn(&line);
