@@ -60,7 +60,7 @@ impl FromStr for Artifact {
     fn from_str(text: &str) -> Result<Self, InvalidValue> {
         let invalid = |what: &str| {
             InvalidValue(format!(
-                "{text:?} {what}; write for example \"ghcr.io/ann/greeter:1.0\" or \"ghcr.io/ann/greeter@sha256:…\""
+                "{text:?} {what}; for example, write \"ghcr.io/ann/greeter:1.0\" or \"ghcr.io/ann/greeter@sha256:…\""
             ))
         };
         let rest = text.strip_prefix(SCHEME).unwrap_or(text);

@@ -57,7 +57,7 @@ impl ConfigError {
     pub fn unreadable(file: &Path, cause: &io::Error) -> Self {
         let remedy = match cause.kind() {
             io::ErrorKind::PermissionDenied => "give this user read access",
-            io::ErrorKind::InvalidData => "save it as UTF-8 text",
+            io::ErrorKind::InvalidData => "save it as UTF-8",
             _ => "give the path of a cluster file, for example config/cluster.toml",
         };
         Self::unusable(

@@ -63,7 +63,7 @@ impl Kind {
         match self {
             Self::Table => "table",
             Self::Tables => "tables",
-            Self::Text => "text",
+            Self::Text => "string",
             Self::Texts => "table of strings, { file = \"PATH\" }, { env = \"NAME\" }",
             Self::Arguments => "list of strings",
             Self::Name => "name (kebab-case, at most 63 characters)",
@@ -159,13 +159,13 @@ impl Kind {
                 "a header in double brackets for each table",
                 "[[host]]",
             ),
-            Self::Text => ("text", "it in quotes", "value"),
+            Self::Text => ("a string", "it in quotes", "value"),
             Self::Texts => (
                 "a table of strings",
                 "keys in braces or under a table header",
                 "{ threshold = \"0.8\" }",
             ),
-            Self::Arguments => ("text", "each in quotes", "[\"--verbose\"]"),
+            Self::Arguments => ("a string", "each in quotes", "[\"--verbose\"]"),
             Self::Name => (
                 "a name",
                 "lower-case letters, digits and single hyphens, starting with a letter, at most 63 characters",

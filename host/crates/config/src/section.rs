@@ -208,7 +208,7 @@ impl<'a> Section<'a> {
             };
             self.report.add(
                 &place,
-                format!("unknown key; {meant}known here: {}", known.join(", ")),
+                format!("unknown key; {meant}valid keys: {}", known.join(", ")),
             );
         }
     }

@@ -168,7 +168,7 @@ impl ServiceFiles {
         }
         if let Some(path) = &around.files {
             let Node::Folder(folder) = reader.start(path)? else {
-                return Err(other(path, "folder"));
+                return Err(other(path, "directory"));
             };
             given.root = Some(folder);
         }
@@ -213,7 +213,7 @@ impl Reader<'_> {
         if let Some((path, what)) = secrets.find(|(path, _)| self.seen.contains_key(path)) {
             return Err(self.private(path, what));
         }
-        node.ok_or_else(|| other(path, "file or folder"))
+        node.ok_or_else(|| other(path, "file or directory"))
     }
 
     fn private(&self, path: &Path, what: &str) -> FilesError {

@@ -41,7 +41,7 @@ pub enum SecretError {
         name: String,
     },
     /// The value is not UTF-8, or is too long.
-    #[error("{key}: {secret} is not UTF-8 text of at most {SECRET_BYTES_MAX} bytes")]
+    #[error("{key}: {secret} is not valid UTF-8 or exceeds {SECRET_BYTES_MAX} bytes")]
     NotText {
         /// The key, with its table.
         key: String,

@@ -156,7 +156,7 @@ async fn what_is_wrong_is_said_and_what_to_do() {
             ),
             (add, "[integer(99999999999)]", &["refused", "22003"]),
             (add, "[text(\"one\")]", &["refused", "22P02"]),
-            (add, "[]", &["invalid", "has 1 parameters, and 0 values"]),
+            (add, "[]", &["invalid", "has 1 parameters, but 0 values"]),
             (
                 add,
                 "[bytes([1])]",

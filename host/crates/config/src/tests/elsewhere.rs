@@ -62,7 +62,7 @@ fn a_component_in_a_registry_has_a_place_below_the_data() {
     check_text(
         &format!("{BASE}[service.echo]\nwasm = \"oci://echo\"\n"),
         expect![[
-            r#"c:10:8: service.echo.wasm: "oci://echo" does not begin with a registry; write for example "ghcr.io/ann/greeter:1.0" or "ghcr.io/ann/greeter@sha256:…""#
+            r#"c:10:8: service.echo.wasm: "oci://echo" does not begin with a registry; for example, write "ghcr.io/ann/greeter:1.0" or "ghcr.io/ann/greeter@sha256:…""#
         ]],
     );
 }

@@ -16,7 +16,7 @@ fn a_missing_file_is_named() {
     let error = Config::read(Path::new("config/shop.toml"), |_| {
         Err(io::ErrorKind::InvalidData.into())
     });
-    expect!["cannot read config/shop.toml: invalid data; save it as UTF-8 text"]
+    expect!["cannot read config/shop.toml: invalid data; save it as UTF-8"]
         .assert_eq(&error.expect_err("no text").to_string());
 }
 
@@ -75,43 +75,43 @@ fn an_unknown_key_gets_the_nearest_one_and_all_known_ones() {
     check(
         "[service.a]\nwasm = \"a.wasm\"\nlimts = {}",
         expect![
-            "c:11:1: service.a.limts: unknown key; did you mean `limits`? known here: wasm, build, hosts, callers, instance, retire-after, storage, replicated, http, swap, limits, config, env, args, stdin, files, postgres, grants, links, stores"
+            "c:11:1: service.a.limts: unknown key; did you mean `limits`? valid keys: wasm, build, hosts, callers, instance, retire-after, storage, replicated, http, swap, limits, config, env, args, stdin, files, postgres, grants, links, stores"
         ],
     );
     check(
         "[service.a]\nwasm = \"a.wasm\"\nmemory = \"1MiB\"",
         expect![
-            "c:11:1: service.a.memory: unknown key; did you mean `limits.memory`? known here: wasm, build, hosts, callers, instance, retire-after, storage, replicated, http, swap, limits, config, env, args, stdin, files, postgres, grants, links, stores"
+            "c:11:1: service.a.memory: unknown key; did you mean `limits.memory`? valid keys: wasm, build, hosts, callers, instance, retire-after, storage, replicated, http, swap, limits, config, env, args, stdin, files, postgres, grants, links, stores"
         ],
     );
     check(
         "[service.a]\nwasm = \"a.wasm\"\nlimits = { log_lines_per_second = 5 }",
         expect![
-            "c:11:12: service.a.limits.log_lines_per_second: unknown key; did you mean `log-lines-per-second`? known here: memory, time, stall, cpu, concurrency, queue, arguments, result, scratch, storage, files, postgres-connections, log-lines-per-second"
+            "c:11:12: service.a.limits.log_lines_per_second: unknown key; did you mean `log-lines-per-second`? valid keys: memory, time, stall, cpu, concurrency, queue, arguments, result, scratch, storage, files, postgres-connections, log-lines-per-second"
         ],
     );
     check(
         "[service.a]\nwasm = \"a.wasm\"\ncargo = \"a\"",
         expect![
-            "c:11:1: service.a.cargo: unknown key; did you mean `build.cargo`? known here: wasm, build, hosts, callers, instance, retire-after, storage, replicated, http, swap, limits, config, env, args, stdin, files, postgres, grants, links, stores"
+            "c:11:1: service.a.cargo: unknown key; did you mean `build.cargo`? valid keys: wasm, build, hosts, callers, instance, retire-after, storage, replicated, http, swap, limits, config, env, args, stdin, files, postgres, grants, links, stores"
         ],
     );
     check(
         "[services.a]\nwasm = \"a.wasm\"",
         expect![
-            "c:9:2: services: unknown key; did you mean `service`? known here: cluster, host, service, store, telemetry, chaos"
+            "c:9:2: services: unknown key; did you mean `service`? valid keys: cluster, host, service, store, telemetry, chaos"
         ],
     );
     check(
         "[zebra]",
         expect![
-            "c:9:2: zebra: unknown key; known here: cluster, host, service, store, telemetry, chaos"
+            "c:9:2: zebra: unknown key; valid keys: cluster, host, service, store, telemetry, chaos"
         ],
     );
     check(
         "[service.a]\nwasm = \"a.wasm\"\nto = \"b\"",
         expect![
-            "c:11:1: service.a.to: unknown key; known here: wasm, build, hosts, callers, instance, retire-after, storage, replicated, http, swap, limits, config, env, args, stdin, files, postgres, grants, links, stores"
+            "c:11:1: service.a.to: unknown key; valid keys: wasm, build, hosts, callers, instance, retire-after, storage, replicated, http, swap, limits, config, env, args, stdin, files, postgres, grants, links, stores"
         ],
     );
 }
@@ -237,7 +237,7 @@ fn a_boolean_has_no_quotes() {
     );
     check(
         "[chaos]\nenable = true",
-        expect!["c:10:1: chaos.enable: unknown key; did you mean `enabled`? known here: enabled"],
+        expect!["c:10:1: chaos.enable: unknown key; did you mean `enabled`? valid keys: enabled"],
     );
     check_text(
         &format!("chaos = true\n{BASE}"),
@@ -395,7 +395,7 @@ fn columns_count_characters() {
     check(
         "[service.a]\nconfig = { \"größe\" = \"ä\", n = 1 }\nwasm = \"a.wasm\"",
         expect![[
-            r#"c:10:31: service.a.config.n: 1 is not text; write it in quotes, for example "1""#
+            r#"c:10:31: service.a.config.n: 1 is not a string; write it in quotes, for example "1""#
         ]],
     );
 }
@@ -404,7 +404,7 @@ fn columns_count_characters() {
 fn problems_print_as_json() {
     let error =
         Config::parse(Path::new("c.toml"), &format!("{BASE}[zebra]")).expect_err("unknown key");
-    expect![[r#"[{"file":"c.toml","line":9,"column":2,"key":"zebra","message":"unknown key; known here: cluster, host, service, store, telemetry, chaos"}]"#]].assert_eq(&serde_json::to_string(error.problems()).expect("text"));
+    expect![[r#"[{"file":"c.toml","line":9,"column":2,"key":"zebra","message":"unknown key; valid keys: cluster, host, service, store, telemetry, chaos"}]"#]].assert_eq(&serde_json::to_string(error.problems()).expect("text"));
 }
 
 #[test]

@@ -112,7 +112,7 @@ fn replicas_are_an_odd_number() {
     check(
         &replicated("replicas = 1, copies = 2"),
         expect![
-            "c:11:30: service.a.replicated.copies: unknown key; known here: replicas, queries, partitions, by, across, session-age, sessions"
+            "c:11:30: service.a.replicated.copies: unknown key; valid keys: replicas, queries, partitions, by, across, session-age, sessions"
         ],
     );
     check(

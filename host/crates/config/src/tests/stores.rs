@@ -68,7 +68,7 @@ fn what_makes_no_sense_is_refused_where_it_stands() {
     check(
         &format!("{SESSIONS}wasm = \"s.wasm\"\n"),
         expect![
-            "c:11:1: store.sessions.wasm: unknown key; known here: replicas, hosts, ttl, limits"
+            "c:11:1: store.sessions.wasm: unknown key; valid keys: replicas, hosts, ttl, limits"
         ],
     );
     check(

@@ -97,8 +97,8 @@ impl ProtectedPaths {
     }
 }
 
-/// [`ProtectedPaths`] during one read of a service's files. All paths are resolved. Each check returns a
-/// description of the private file.
+/// [`ProtectedPaths`] during one read of a service's files. All paths are resolved. Each check
+/// returns a description of the private file.
 pub(super) struct Guard<'a> {
     disk: &'a dyn Disk,
     data: Option<PathBuf>,

@@ -128,6 +128,6 @@ fn what_is_missing_is_named_with_what_to_do() {
             fs::remove_dir_all(folder.join("site")).expect("removed");
             fs::write(folder.join("site"), "no folder").expect("written");
         },
-        expect!["…/site is not a folder"],
+        expect!["…/site is not a directory"],
     );
 }

@@ -1,5 +1,5 @@
-//! `wasi:keyvalue`: buckets with string keys, backed by the service's state ([`state_bucket`]) or, if it has
-//! `stores`, by those stores ([`store_bucket`]).
+//! `wasi:keyvalue`: buckets with string keys, backed by the service's state ([`state_bucket`]) or,
+//! if it has `stores`, by those stores ([`store_bucket`]).
 //!
 //! This module holds the shared bucket operations. [`draft`] and [`draft2`] adapt them to the two
 //! interface versions that components are built against. Rejections are returned as error values,

@@ -20,7 +20,11 @@ impl Transaction {
     }
 
     /// Runs a statement in the transaction.
-    pub(super) async fn query(&mut self, text: &str, parameters: &[Value]) -> Result<Outcome, Error> {
+    pub(super) async fn query(
+        &mut self,
+        text: &str,
+        parameters: &[Value],
+    ) -> Result<Outcome, Error> {
         statement::check(text, statement::StatementContext::Transaction)?;
         let connection = self.connection.as_mut().ok_or_else(over)?;
         let ran = connection.run(text, parameters).await;

@@ -74,7 +74,7 @@ impl Description {
     pub(super) fn check(&self, parameters: &[Value]) -> Result<(), String> {
         if self.parameters.len() != parameters.len() {
             return Err(format!(
-                "the statement has {} parameters, and {} values were given",
+                "the statement has {} parameters, but {} values were given",
                 self.parameters.len(),
                 parameters.len()
             ));
@@ -83,9 +83,9 @@ impl Description {
             let is_bytes = matches!(value, Value::Bytes(_));
             if *value != Value::Null && is_bytes != (*oid == Type::BYTEA.oid()) {
                 let ty = Type::from_oid(*oid).map_or(format!("OID {oid}"), |ty| ty.to_string());
-                let given = if is_bytes { "bytes" } else { "no bytes" };
+                let given = if is_bytes { "bytes" } else { "not bytes" };
                 return Err(format!(
-                    "parameter ${number} is of type {ty}, and {given} were given"
+                    "parameter ${number} is of type {ty}, but its value is {given}"
                 ));
             }
         }
