@@ -357,7 +357,7 @@ mod tests {
         );
         assert_eq!(
             refusal(StatusCode::BAD_GATEWAY, &Value::Null),
-            Failure::failed("the host answers 502 Bad Gateway")
+            Failure::failed("the host responded with 502 Bad Gateway")
         );
     }
 }

@@ -219,7 +219,7 @@ mod tests {
         });
         match (checked, expected) {
             (Ok(shares), Ok(expected)) => assert_eq!(shares, expected),
-            (Err(said), Err(expected)) => assert!(said.contains(expected), "{said}"),
+            (Err(error), Err(expected)) => assert!(error.contains(expected), "{error}"),
             (checked, _) => panic!("{checked:?}"),
         }
     }
@@ -228,10 +228,13 @@ mod tests {
     fn shares_are_percentages_that_grow() {
         shares("5%,25%,100%", Ok(&[5, 25, 100]));
         shares("5, 50", Ok(&[5, 50]));
-        shares("0%", Err("a share is 1% to 100%"));
-        shares("101%", Err("a share is 1% to 100%"));
-        shares("few", Err("a share is 1% to 100%"));
-        shares("25%,5%", Err("shares grow: 5% comes after 25%"));
-        shares("100%", Err("leave --canary out"));
+        shares("0%", Err("a share must be between 1% and 100%"));
+        shares("101%", Err("a share must be between 1% and 100%"));
+        shares("few", Err("a share must be between 1% and 100%"));
+        shares(
+            "25%,5%",
+            Err("shares must increase, but 5% comes after 25%"),
+        );
+        shares("100%", Err("omit --canary"));
     }
 }

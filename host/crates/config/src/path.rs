@@ -125,8 +125,8 @@ mod tests {
     #[test]
     fn a_wildcard_of_other_platforms_is_explained() {
         for (written, meant) in [("/api/...", "/api"), ("/...", "/"), ("/a/b/*", "/a/b")] {
-            let said = url_prefix(written).expect_err("refused").to_string();
-            assert!(said.ends_with(&format!("write {meant:?}")), "{said}");
+            let message = url_prefix(written).expect_err("refused").to_string();
+            assert!(message.ends_with(&format!("write {meant:?}")), "{message}");
         }
     }
 

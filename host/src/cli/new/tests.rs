@@ -260,7 +260,7 @@ fn what_cannot_be_made_is_said_and_nothing_changes() {
     let taken = new(&shop, "taken").expect_err("refused");
     assert_eq!(
         taken,
-        "HERE/taken/Cargo.toml exists already; choose another folder"
+        "HERE/taken/Cargo.toml already exists; choose another directory"
     );
     assert_eq!(text(&shop.join("taken/Cargo.toml")), "mine");
 }

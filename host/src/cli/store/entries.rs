@@ -219,8 +219,8 @@ mod tests {
         check_refused("{\"id\": 1}\n{\"id\": 2}", "line 2: \"id\" has a second");
         check_refused(r#"{"a": 1, "a": 2}"#, "\"a\" has a second");
         check_refused(r#"{"key": "a", "base64": "!"}"#, "not base64");
-        check_refused(r#"{"key": "a", "text": 1}"#, "have to be strings");
-        check_refused("{}\n3", "line 2: 3 is no object");
+        check_refused(r#"{"key": "a", "text": 1}"#, "must be strings");
+        check_refused("{}\n3", "line 2: 3 is not an object");
         check_refused("{}\n{\n\"a\": ", "line 3 is not JSON");
         check_refused(*b"{\n\"\xe4\": 1}", "line 2 is not UTF-8");
     }

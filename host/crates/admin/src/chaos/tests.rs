@@ -253,7 +253,7 @@ fn faults_are_shown_with_the_hosts_that_did_not_answer() {
             "from": "beta", "to": "alpha", "drop_percent": 0.5, "drop_for_ms": null,
             "delay_ms": 7, "jitter_ms": 0, "delay_for_ms": null,
         });
-        let missing = json!({ "host": "gamma", "reason": "it does not run" });
+        let missing = json!({ "host": "gamma", "reason": "it is not running" });
         assert_eq!(
             shown("/v1/chaos").await,
             json!({ "links": [fault], "missing": [missing] })

@@ -121,7 +121,7 @@ mod tests {
         );
         let behind = [
             "beta is 5000 entries behind",
-            "gamma is about to get a vote",
+            "gamma is about to become a voter",
         ];
         check(
             &json!([
@@ -135,7 +135,7 @@ mod tests {
         check(
             &json!([alpha, beta, part("gamma", "unreachable", None)]),
             2,
-            &["gamma has no replica yet, or does not answer"],
+            &["gamma has no replica yet or is not responding"],
         );
         let mut fetching = part("gamma", "learner", Some(0));
         fetching["fetching"] =
@@ -143,7 +143,7 @@ mod tests {
         check(
             &json!([alpha, beta, fetching]),
             2,
-            &["gamma fetches the state from alpha: 45 % of 1000.0 MiB"],
+            &["gamma is fetching the state from alpha: 45 % of 1000.0 MiB"],
         );
         fetching["fetching"]["problem"] = json!("the disk is full");
         check(

@@ -50,7 +50,7 @@ fn the_lead_goes_to_whom_it_is_meant_for_or_who_is_furthest() {
     let three = [leader.clone(), beta.clone(), gamma(7)];
     check(Some("gamma"), &three, Ok("gamma"));
     check(Some("alpha"), &three, Ok("alpha"));
-    let nowhere = "orders has no replica on delta; it has some on alpha, beta, gamma";
+    let nowhere = "orders has no replica on delta; its replicas are on alpha, beta, gamma";
     check(Some("delta"), &three, Err(nowhere));
     check(None, &three, Ok("beta"));
     check(None, &[leader.clone(), beta, gamma(8)], Ok("gamma"));

@@ -299,20 +299,20 @@ mod tests {
     fn what_is_no_call_error_is_refused_with_what_is_missing() {
         check_refused(
             r#"{"code": "too-large", "message": "why"}"#,
-            r#""too-large" is not the code of a failed call"#,
+            r#""too-large" is not a call error code"#,
         );
-        check_refused("[]", r#""" is not the code of a failed call"#);
+        check_refused("[]", r#""" is not a call error code"#);
         check_refused(
             r#"{"code": "trapped", "message": "why"}"#,
-            r#"an error trapped needs "service": a text"#,
+            r#"error trapped requires "service": a string"#,
         );
         check_refused(
             r#"{"code": "unavailable", "service": "orders", "message": "why"}"#,
-            r#"an error unavailable needs "maybe_executed": true or false"#,
+            r#"error unavailable requires "maybe_executed": true or false"#,
         );
         check_refused(
             r#"{"code": "overloaded", "service": "orders", "retry_after_ms": -1}"#,
-            r#"an error overloaded needs "retry_after_ms": a whole number"#,
+            r#"error overloaded requires "retry_after_ms": an integer"#,
         );
     }
 }

@@ -93,7 +93,7 @@ async fn a_host_of_a_retired_authority_is_refused() {
     .await;
     assert_eq!(
         by_server,
-        refused("its certificate is not signed by this cluster's authority")
+        refused("its certificate is not signed by this cluster's CA")
     );
 }
 
@@ -311,7 +311,7 @@ async fn an_end_that_comes_near_is_warned_about_once_a_day() {
     assert_eq!(lines(&scene, &log), "");
     scene.clock.pass(10 * DAY);
     look(100).await;
-    let warning = "warn the certificate of this host ends on 2027-01-01; run `bookshop-host certs rotate FILE alpha`";
+    let warning = "warn the certificate of this host expires on 2027-01-01; run `bookshop-host certs rotate FILE alpha`";
     assert_eq!(lines(&scene, &log), warning);
     // The interval between warnings uses only the monotonic clock.
     scene

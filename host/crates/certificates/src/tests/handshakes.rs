@@ -5,8 +5,8 @@ use rustls::client::ResolvesClientCert;
 use rustls::version::TLS12;
 use rustls::{HandshakeKind, RootCertStore, SignatureScheme};
 
-const NOT_TRUSTED: &str = "it does not trust the authority of this side's certificate";
-const REFUSES: &str = "it refuses this side's certificate; its log says why";
+const NOT_TRUSTED: &str = "it does not trust the CA of this side's certificate";
+const REFUSES: &str = "it rejected this side's certificate; see its log for the reason";
 
 /// Checks the errors that the server and the client report for a rejected connection.
 #[track_caller]
@@ -40,7 +40,7 @@ async fn a_client_of_the_cluster_may_use_the_api_and_nothing_else() {
     assert_eq!(host, (accepted("host alpha"), accepted("host beta")));
     check(
         shake(client, name(), beta.server()).await,
-        "its certificate is of client reports, and only hosts may connect here",
+        "its certificate belongs to client reports, and only hosts may connect here",
         REFUSES,
     );
 }
@@ -74,7 +74,7 @@ async fn who_shows_no_certificate_is_refused() {
         check(
             shake(Arc::clone(&client), name, server).await,
             "it presented no certificate",
-            "it asks for a certificate, and got none",
+            "it requires a certificate and received none",
         );
     }
 }
@@ -93,15 +93,15 @@ async fn a_host_of_another_cluster_is_refused_with_the_name_of_that_cluster() {
     // The client verifies first and closes the connection.
     check(
         seen,
-        "it refuses this side's certificate; its log says why",
-        "its certificate is of cluster shop, not of lab",
+        "it rejected this side's certificate; see its log for the reason",
+        "its certificate belongs to cluster shop, not lab",
     );
     let mut trusting = ClientConfig::clone(&scene.credentials("alpha").client());
     trusting.client_auth_cert_resolver = stranger.client().client_auth_cert_resolver.clone();
     let name = beta.server_name(&host("beta"));
     check(
         shake(Arc::new(trusting), name, beta.server()).await,
-        "its certificate is of cluster lab, not of shop",
+        "its certificate belongs to cluster lab, not shop",
         REFUSES,
     );
 }
@@ -119,14 +119,14 @@ async fn one_authority_for_two_clusters_does_not_make_them_one() {
     let name = beta.server_name(&host("beta"));
     check(
         shake(Arc::new(client), name, beta.server()).await,
-        "its certificate is of cluster lab, not of shop",
+        "its certificate belongs to cluster lab, not shop",
         REFUSES,
     );
     let name = gamma.server_name(&host("gamma"));
     check(
         shake(beta.client(), name, gamma.server()).await,
         REFUSES,
-        "its certificate is of cluster lab, not of shop",
+        "its certificate belongs to cluster lab, not shop",
     );
 }
 
@@ -134,7 +134,7 @@ async fn one_authority_for_two_clusters_does_not_make_them_one() {
 async fn the_name_of_the_cluster_is_not_enough() {
     let (scene, forged) = (Scene::new("genuine"), Scene::new("forged"));
     let (forger, beta) = (forged.credentials("alpha"), scene.credentials("beta"));
-    let said = "its certificate is not signed by this cluster's authority";
+    let said = "its certificate is not signed by this cluster's CA";
     check(connect(&forger, &beta, "beta").await, NOT_TRUSTED, said);
     let mut client = ClientConfig::clone(&beta.client());
     client.client_auth_cert_resolver = forger.client().client_auth_cert_resolver.clone();
@@ -150,7 +150,7 @@ async fn another_host_than_the_one_asked_for_is_refused() {
     let (_, by_client) = connect(&alpha, &beta, "gamma").await;
     assert_eq!(
         by_client,
-        refused("its certificate is of host beta, not of host gamma")
+        refused("its certificate belongs to host beta, not host gamma")
     );
 }
 
@@ -172,7 +172,7 @@ async fn a_client_cannot_stand_in_for_a_host() {
     let (_, by_client) = shake(beta.client(), name, server.expect("made")).await;
     assert_eq!(
         by_client,
-        refused("its certificate is not for this side of a connection")
+        refused("its certificate is not valid for this side of a connection")
     );
 }
 
@@ -190,8 +190,8 @@ async fn a_certificate_that_ended_is_refused_with_the_day() {
     scene.clock.pass(3 * DAY);
     check(
         connect(&alpha, &beta, "beta").await,
-        "its certificate ended on 2026-01-03",
-        "it says that this side's certificate ended, or has not begun",
+        "its certificate expired on 2026-01-03",
+        "it reports that this side's certificate has expired or is not yet valid",
     );
 }
 
@@ -212,7 +212,7 @@ async fn a_clock_that_is_behind_for_less_than_a_day_is_no_matter() {
     assert_eq!(
         by_server,
         refused(
-            "its certificate begins on 2025-12-31, after this host's clock; compare the clocks"
+            "its certificate is not valid until 2025-12-31, which is ahead of this host's clock; check for clock skew"
         )
     );
 }
@@ -232,7 +232,7 @@ async fn a_revoked_certificate_is_refused_on_both_sides_once_the_list_is_read() 
     assert!(beta.reload().expect("usable"));
     let (said, heard) = (
         "its certificate was revoked",
-        "it says that this side's certificate was revoked",
+        "it reports that this side's certificate was revoked",
     );
     check(connect(&alpha, &beta, "beta").await, said, heard);
     check(connect(&beta, &alpha, "alpha").await, heard, said);
@@ -297,7 +297,7 @@ async fn only_the_api_speaks_http_1() {
     let client = Arc::new(client);
     let name = || alpha.server_name(&host("beta"));
     let (said, heard) = shake(Arc::clone(&client), name(), beta.server()).await;
-    let reason = refused("it offers no protocol that is spoken here (HTTP/2 between hosts)");
+    let reason = refused("it offers no supported protocol (hosts use HTTP/2)");
     assert_eq!((&said, &heard), (&reason, &reason));
     let seen = shake(client, name(), beta.api_server()).await;
     assert_eq!(seen, (accepted("host alpha"), accepted("host beta")));

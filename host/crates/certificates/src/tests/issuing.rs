@@ -198,7 +198,7 @@ fn without_the_key_of_the_authority_nothing_is_signed() {
             .clone();
         scene.plain(&error).replace(&name, "authority X")
     };
-    let expected = "the key of authority X is not in DIR/authority-key.pem; run this where the cluster's certificates are issued";
+    let expected = "the key of authority X is not in DIR/authority-key.pem; run this on the machine that issues the cluster's certificates";
     let issued = registrar.issue(&scene.host("gamma"), 9);
     assert_eq!(plain(issued.expect_err("refused")), expected);
     let revoked = registrar.revoke(&scene.host("alpha"));

@@ -29,7 +29,7 @@ fn check(scene: &Scene, config: &Config, expected: Expect) {
         Ok(prepared) => {
             assert_eq!(
                 prepared.is_empty(),
-                prepared.to_string().starts_with("made no ")
+                prepared.to_string().starts_with("created no ")
             );
             scene.plain(&prepared)
         }
@@ -47,7 +47,7 @@ async fn development_on_one_machine_needs_no_command() {
         &two,
         expect!["created a development CA in DIR, and certificates for alpha, beta"],
     );
-    check(&scene, &two, expect!["made no certificates in DIR"]);
+    check(&scene, &two, expect!["created no certificates in DIR"]);
     let seen = connect(
         &scene.credentials("alpha"),
         &scene.credentials("beta"),
@@ -60,7 +60,7 @@ async fn development_on_one_machine_needs_no_command() {
     check(
         &scene,
         &three,
-        expect!["made certificates in DIR for gamma"],
+        expect!["created certificates in DIR for gamma"],
     );
     assert_eq!(scene.read("authority.pem"), before);
 }
@@ -100,7 +100,7 @@ fn where_the_key_is_elsewhere_nothing_is_made() {
         scene.os.disk.remove(&scene.path(file)).expect("removed");
     }
     let config = config(&scene, &["alpha", "delta"], "10.0.0.1");
-    check(&scene, &config, expect!["made no certificates in DIR"]);
+    check(&scene, &config, expect!["created no certificates in DIR"]);
     assert!(
         scene.os.disk.read(&scene.path("lock")).is_err(),
         "no lock file should be written: the directory may be read-only"

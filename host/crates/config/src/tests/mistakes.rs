@@ -131,7 +131,7 @@ fn a_wrong_type_says_what_to_write() {
     check(
         "[service.a]\nwasm = \"a.wasm\"\nconfig = { n = 0.8 }\ngrants = \"env:HOME\"\nlinks = 1",
         expect![[r#"
-            c:11:16: service.a.config.n: 0.8 is not text; write it in quotes, for example "0.8"
+            c:11:16: service.a.config.n: 0.8 is not a string; write it in quotes, for example "0.8"
             c:12:10: service.a.grants: "env:HOME" is not a list; write ["env:HOME"]
             c:13:9: service.a.links: 1 is not a table; write keys in braces or under a table header, for example { key = "value" }"#]],
     );
@@ -188,7 +188,7 @@ fn a_wrong_value_says_what_to_write() {
     check(
         "[service.a]\nwasm = \"oci://r/a\"\nhosts = \"alpha\"\ninstance = \"per_call\"\nhttp = { path = \"api/\" }",
         expect![[r#"
-            c:10:8: service.a.wasm: "oci://r/a" does not begin with a registry; write for example "ghcr.io/ann/greeter:1.0" or "ghcr.io/ann/greeter@sha256:…"
+            c:10:8: service.a.wasm: "oci://r/a" does not begin with a registry; for example, write "ghcr.io/ann/greeter:1.0" or "ghcr.io/ann/greeter@sha256:…"
             c:11:9: service.a.hosts: "alpha" is not a host selection; write "all" or a list of names, for example ["alpha"]
             c:12:12: service.a.instance: "per_call" is not an instance mode; write "per-call", "per-request" or "pooled", for example "per-call"
             c:13:17: service.a.http.path: "api/" is not a path prefix; write a leading slash, then segments separated by slashes, with no trailing slash, for example "/api""#]],
@@ -283,7 +283,7 @@ fn names_of_files_are_no_names_of_hosts() {
             &format!("{BASE}{}", BETA.replace("beta", name)),
         )
         .expect_err("the name is reserved");
-        let expected = format!("{name:?} is a name that files of the cluster need for themselves");
+        let expected = format!("{name:?} is reserved for the cluster's own files");
         assert!(error.to_string().contains(&expected), "{error}");
     }
 }
@@ -477,7 +477,7 @@ fn what_is_around_a_component_is_named_as_it_can_be() {
         "[service.a]\nwasm = \"a.wasm\"\nenv = { \"A B\" = \"1\", C = 2, D = { path = \"d\" } }\nargs = \"--verbose\"\nfiles = \"\"\nstdin = 3",
         expect![[r#"
             c:11:1: service.a.env: "A B" is not a valid variable name; write one without = or spaces
-            c:11:26: service.a.env.C: 2 is not text; write it in quotes, for example "2"
+            c:11:26: service.a.env.C: 2 is not a string; write it in quotes, for example "2"
             c:11:33: service.a.env.D: write a quoted string, or a source that each host reads: { file = "secrets/token" } or { env = "TOKEN" }
             c:12:8: service.a.args: "--verbose" is not a list; write ["--verbose"]
             c:13:9: service.a.files: "" is not a path; write it in quotes, for example "fraud_detection.wasm"
@@ -486,7 +486,7 @@ fn what_is_around_a_component_is_named_as_it_can_be() {
     check(
         "[service.a]\nwasm = \"a.wasm\"\nargs = [1]\nhttp = { path = \"/api/...\" }",
         expect![[r#"
-            c:11:9: service.a.args: 1 is not text; write each in quotes, for example ["--verbose"]
+            c:11:9: service.a.args: 1 is not a string; write each in quotes, for example ["--verbose"]
             c:12:17: service.a.http.path: "/api/..." has a wildcard, but a path already matches everything below it; write "/api""#]],
     );
 }

@@ -144,20 +144,20 @@ mod tests {
         applied(json!({ "ok": 7 }), "7");
         applied(
             json!({ "err": { "superseded": 3 } }),
-            "conflict: revision 3 was applied first; look at what it changed and apply again",
+            "conflict: revision 3 was applied first; review its changes and apply again",
         );
         applied(
             json!({ "err": { "unchanged": 3 } }),
-            "nothing changes: revision 3 is the same",
+            "no changes: revision 3 is identical",
         );
         applied(json!({ "err": { "invalid": "no" } }), "no");
         applied(
             json!({ "err": { "too-large": { "what": "config-bytes", "actual": 9, "most": 8 } } }),
-            "too large: config-bytes is 9, at most 8 are kept",
+            "too large: config-bytes is 9, and the limit is 8",
         );
         applied(
             json!({ "err": { "not-allowed": "api" } }),
-            "api is no host, and only hosts may",
+            "api is not a host, and only hosts may do this",
         );
     }
 
@@ -186,7 +186,7 @@ mod tests {
         );
         taken(
             json!({ "err": { "not-allowed": "api" } }),
-            "api is no host, and only hosts may",
+            "api is not a host, and only hosts may do this",
         );
     }
 }

@@ -43,55 +43,55 @@ fn rows() -> Vec<Row> {
     let variant = |cases: serde_json::Value| json!({ "variant": cases });
     vec![
         row(
-            "a field that is an `option` comes",
+            "add an `option` field",
             record(json!([title()])),
             record(json!([title(), author()])),
             BOTH,
         ),
         row(
-            "a field that is an `option` goes",
+            "remove an `option` field",
             record(json!([title(), author()])),
             record(json!([title()])),
             BOTH,
         ),
         row(
-            "a field that is an `option` comes first",
+            "add an `option` field at the start",
             record(json!([title()])),
             record(json!([author(), title()])),
             BOTH,
         ),
         row(
-            "another field comes",
+            "add a required field",
             record(json!([title()])),
             record(json!([title(), pages()])),
             ["refused", "fits"],
         ),
         row(
-            "another field goes",
+            "remove a required field",
             record(json!([title(), pages()])),
             record(json!([title()])),
             ["fits", "refused"],
         ),
         row(
-            "a field gets another name",
+            "rename a field",
             record(json!([title()])),
             record(json!([["name", "string"]])),
             NEITHER,
         ),
         row(
-            "fields change places",
+            "reorder fields",
             record(json!([title(), pages()])),
             record(json!([pages(), title()])),
             NEITHER,
         ),
         row(
-            "a field becomes an `option`",
+            "change a field to an `option`",
             record(json!([title()])),
             record(json!([["title", { "option": "string" }]])),
             NEITHER,
         ),
         row(
-            "a case comes",
+            "add a case",
             variant(json!([["card", "string"], ["cash", null]])),
             variant(json!([
                 ["card", "string"],
@@ -101,56 +101,56 @@ fn rows() -> Vec<Row> {
             ["fits", "refused"],
         ),
         row(
-            "a case goes",
+            "remove a case",
             variant(json!([["card", "string"], ["cash", null]])),
             variant(json!([["card", "string"]])),
             ["refused", "fits"],
         ),
         row(
-            "cases change places",
+            "reorder cases",
             variant(json!([["card", "string"], ["cash", null]])),
             variant(json!([["cash", null], ["card", "string"]])),
             NEITHER,
         ),
         row(
-            "a case gets something to hold",
+            "add a payload to a case",
             variant(json!([["cash", null]])),
             variant(json!([["cash", "u64"]])),
             NEITHER,
         ),
         row(
-            "a case of an enum comes",
+            "add an enum case",
             enumerated(&["low", "high"]),
             enumerated(&["low", "medium", "high"]),
             ["fits", "refused"],
         ),
         row(
-            "a case of an enum goes",
+            "remove an enum case",
             enumerated(&["low", "high"]),
             enumerated(&["high"]),
             ["refused", "fits"],
         ),
         row(
-            "a flag comes",
+            "add a flag",
             json!({ "flags": ["gift"] }),
             json!({ "flags": ["gift", "express"] }),
             ["fits", "refused"],
         ),
         row(
-            "a case of an error comes",
+            "add an error case",
             json!({ "result": ["u32", { "enum": ["absent"] }] }),
             json!({ "result": ["u32", { "enum": ["absent", "locked"] }] }),
             ["fits", "refused"],
         ),
-        row("a number gets wider", json!("u32"), json!("u64"), NEITHER),
+        row("widen a numeric type", json!("u32"), json!("u64"), NEITHER),
         row(
-            "a value becomes a list",
+            "change a value to a list",
             json!("string"),
             json!({ "list": "string" }),
             NEITHER,
         ),
         row(
-            "a tuple gets longer",
+            "add a tuple element",
             json!({ "tuple": ["u32"] }),
             json!({ "tuple": ["u32", { "option": "u32" }] }),
             NEITHER,
@@ -238,27 +238,27 @@ fn refusals_name_place_and_rule() {
     refused_as(
         &takes(json!({ "record": [["title", "string"]] })),
         &takes(json!({ "record": [["title", "string"], ["pages", "u32"]] })),
-        "parameter book: the callee needs the field pages, which the caller does not give; only a field of type option may be missing",
+        "parameter book: the callee requires the field pages, which the caller does not provide; only a field of type option may be missing",
     );
     refused_as(
         &gives(json!({ "list": { "record": [["title", "string"]] } })),
         &gives(json!({ "list": { "record": [] } })),
-        "result, element: the caller needs the field title, which the callee does not give; only a field of type option may be missing",
+        "result, element: the caller requires the field title, which the callee does not provide; only a field of type option may be missing",
     );
     refused_as(
         &gives(json!({ "result": [null, { "enum": ["absent"] }] })),
         &gives(json!({ "result": [null, { "enum": ["absent", "locked"] }] })),
-        "result, error: the callee may give the case locked, which the caller does not know",
+        "result, error: the callee may send the case locked, which the caller does not know",
     );
     refused_as(
         &takes(json!({ "flags": ["gift"] })),
         &takes(json!({ "flags": ["express"] })),
-        "parameter book: the caller may give the flag gift, which the callee does not know",
+        "parameter book: the caller may send the flag gift, which the callee does not know",
     );
     refused_as(
         &takes(json!({ "record": [["a", "u8"], ["b", "u8"]] })),
         &takes(json!({ "record": [["b", "u8"], ["a", "u8"]] })),
-        "parameter book: the fields b and a have changed places; their order may not change",
+        "parameter book: the fields b and a have been swapped; their order must not change",
     );
     refused_as(
         &gives(json!({ "option": "u32" })),

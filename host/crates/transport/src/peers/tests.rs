@@ -110,7 +110,7 @@ fn a_host_that_failed_or_does_not_run_the_service_is_left_out() {
     assert!(peers.candidates(EVERYWHERE, 7).is_empty());
     assert_eq!(
         peers.why_not(EVERYWHERE),
-        "beta did not answer within 1000 ms (left out for 0 s); on gamma it is stopped"
+        "beta did not answer within 1000 ms (excluded for 0 s); on gamma it is stopped"
     );
     peers.answered(BETA, said("running"));
     assert_eq!(preferred(&peers).0, [BETA]);

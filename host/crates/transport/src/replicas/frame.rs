@@ -236,7 +236,7 @@ mod tests {
         let error = body(&message(), 13).expect_err("the body has 14 bytes");
         assert_eq!(
             error.to_string(),
-            "it sends a frame of 14 bytes, at most 13 are allowed"
+            "it sent a frame of 14 bytes, but the limit is 13"
         );
     }
 

@@ -27,12 +27,12 @@ fn an_address_with_a_password_stays_out_of_the_file() {
         "postgres://127.0.0.1/shop?user=shop&password=secret",
         "postgres://127.0.0.1/shop?%70assword=secret",
     ] {
-        let said = problem(bad).expect("it has a password");
-        assert!(said.starts_with("a password"), "{said}");
+        let message = problem(bad).expect("it has a password");
+        assert!(message.starts_with("a password"), "{message}");
     }
     for other in ["", "127.0.0.1:5432", "mysql://127.0.0.1/shop"] {
-        let said = problem(other).expect("it is not a database address");
-        assert!(said.starts_with("write the address"), "{said}");
+        let message = problem(other).expect("it is not a database address");
+        assert!(message.starts_with("write the address"), "{message}");
     }
 }
 

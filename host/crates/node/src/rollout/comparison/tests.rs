@@ -73,7 +73,7 @@ fn what_the_other_version_fails_at_the_same_time_is_not_to_blame_on_the_new_one(
     comparison.look(figures(60, 6, 100), Some(figures(20, 2, 100)), &rules);
     assert_eq!(comparison.verdict(&rules, false), Verdict::Good);
     comparison.look(figures(60, 30, 100), Some(figures(20, 2, 100)), &rules);
-    let expected = worse("30 of 90 calls failed since the swap (beside it: 9.09 %)");
+    let expected = worse("30 of 90 calls failed since the swap (other version: 9.09 %)");
     assert_eq!(comparison.verdict(&rules, false), expected);
 }
 

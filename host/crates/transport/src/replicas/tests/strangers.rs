@@ -89,26 +89,26 @@ async fn a_frame_that_makes_no_sense_ends_its_connection_and_nothing_else() {
     ));
     let mut damaged = message.clone();
     *damaged.last_mut().expect("the frame is not empty") ^= 1;
-    let too_long = "at most 65536 are allowed";
+    let too_long = "but the limit is 65536";
     for (bytes, is_welcome, logged) in [
-        (vec![0xff; 100], false, "at most 257 are allowed"),
-        (vec![0; 100], false, "not what is expected here"),
-        (message.clone(), false, "speaks version 6 of the protocol"),
+        (vec![0xff; 100], false, "but the limit is 257"),
+        (vec![0; 100], false, "sent a malformed frame"),
+        (
+            message.clone(),
+            false,
+            "uses version 6 of the replica protocol",
+        ),
         (
             frame::greeting("other", ReplicaLane::Append),
             false,
-            "of cluster \"other\"",
+            "belong to cluster \"other\"",
         ),
         ([&control[..], &[0xff; 8]].concat(), true, too_long),
-        (
-            [control.clone(), damaged].concat(),
-            true,
-            "checksum is wrong",
-        ),
+        ([control.clone(), damaged].concat(), true, "bad checksum"),
         (
             [control, frame::welcome()].concat(),
             true,
-            "not what is expected here",
+            "sent a malformed frame",
         ),
     ] {
         attacked.check(&bytes, is_welcome, logged).await;
@@ -136,7 +136,7 @@ async fn strangers_are_refused() {
     let http = attacked.scene.credentials(&scene::host("gamma")).client();
     let mut stream = connect(&attacked.scene, &attacked.alpha, http).await;
     assert_eq!(throw(&mut stream, b"").await, b"");
-    attacked.check_logged("wants to speak another protocol");
+    attacked.check_logged("did not negotiate the replica protocol");
     attacked.check_works().await;
 }
 
