@@ -56,7 +56,7 @@ async fn a_program_has_the_streams_and_the_exit_code_of_the_command() {
     assert_eq!(output.status.code(), Some(1), "{output:?}");
     let (code, _, printed) = program(&[], &["panic"]).await;
     assert_eq!(code, Some(1));
-    assert_parts(&printed, &["as it was told to", "error: "]);
+    assert_parts(&printed, &["as requested", "error: "]);
 }
 
 #[tokio::test]

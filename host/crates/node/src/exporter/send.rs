@@ -104,9 +104,9 @@ pub(super) async fn send(
             false => Ok(accepted(body)),
         };
     }
-    let said = Status::decode(&body[..]).map(|status| status.message);
-    let said = said.unwrap_or_else(|_| String::from_utf8_lossy(body).into_owned());
-    let reason = excerpt(&format!("{status} {said}"));
+    let detail = Status::decode(&body[..]).map(|status| status.message);
+    let detail = detail.unwrap_or_else(|_| String::from_utf8_lossy(body).into_owned());
+    let reason = excerpt(&format!("{status} {detail}"));
     match RETRYABLE_STATUSES.contains(&status.as_u16()) {
         true => Err(Failure::Retryable(reason, retry_after(headers, clock))),
         false => Err(Failure::Permanent(reason)),
@@ -149,8 +149,8 @@ fn grpc_outcome(response: &Response<Bytes>) -> Result<ExportResponse, Failure> {
             response.body().get(PREFIX_BYTES..).unwrap_or_default(),
         ));
     }
-    let said = percent_decode_str(text(headers, "grpc-message")).decode_utf8_lossy();
-    let reason = excerpt(&format!("gRPC status {code} {said}"));
+    let detail = percent_decode_str(text(headers, "grpc-message")).decode_utf8_lossy();
+    let reason = excerpt(&format!("gRPC status {code} {detail}"));
     let delay = retry_info(text(headers, "grpc-status-details-bin"));
     match RETRYABLE_CODES.contains(&code) || (code == RESOURCE_EXHAUSTED && delay.is_some()) {
         true => Err(Failure::Retryable(reason, delay)),

@@ -232,7 +232,7 @@ fn text() {
     check(
         "string",
         "7",
-        expect!["$: expected a text, found the number 7"],
+        expect!["$: expected a string, found the number 7"],
     );
 }
 

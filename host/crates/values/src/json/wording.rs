@@ -66,7 +66,7 @@ pub(super) fn expectation(shape: &Shape) -> String {
         Shape::F32 => float("f32"),
         Shape::F64 => float("f64"),
         Shape::Char => "a one-character string".into(),
-        Shape::String => "a text".into(),
+        Shape::String => "a string".into(),
         Shape::List(item) if **item == Shape::U8 => {
             format!("an array of numbers, a string or {{\"{BASE64}\": …}}")
         }
