@@ -145,5 +145,5 @@ fn each_state_has_a_distinct_type() {
     let states = States::new(&service(""));
     let types: BTreeSet<TypeId> = states.0.iter().map(|state| state.0).collect();
     assert_eq!(types.len(), states.0.len());
-    states.get::<bookshop_storage::scratch::Scratch>();
+    let _ = states.get::<bookshop_storage::scratch::Scratch>();
 }
