@@ -84,7 +84,8 @@ impl Connection {
     /// Sends the request once.
     ///
     /// # Errors
-    /// The host may have executed the request, unless the error is [`RequestFailure::NoConnection`].
+    /// The host may have executed the request, unless the error is
+    /// [`RequestFailure::NoConnection`].
     pub async fn ask(&mut self, request: &Request) -> Result<HostResponse, RequestFailure> {
         // Take the connection so that it is not reused if this request is abandoned.
         let open = self.open.take();

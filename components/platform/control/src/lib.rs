@@ -1,9 +1,9 @@
 //! Stores the cluster's own state: the active cluster file, its history, and each host's rollout
 //! progress.
 //!
-//! Embedded in the host (`host/crates/embedded/build.rs`), which runs it as the replicated service `control` and is
-//! its only caller. The file's contents are opaque here: the applier has already validated them.
-//! All state is in the host's storage.
+//! Embedded in the host (`host/crates/embedded/build.rs`), which runs it as the replicated service
+//! `control` and is its only caller. The file's contents are opaque here: the applier has already
+//! validated them. All state is in the host's storage.
 
 #[allow(
     unsafe_code,

@@ -1,9 +1,9 @@
 //! Holds the keys of a store, which services read and write through `wasi:keyvalue` if the cluster
 //! file grants them `stores`.
 //!
-//! Embedded in the host (`host/crates/embedded/build.rs`), which runs it as a replicated service for each
-//! `[store.NAME]` and calls it on behalf of those services. All state is in the host's storage, and
-//! time is the time of the store's history.
+//! Embedded in the host (`host/crates/embedded/build.rs`), which runs it as a replicated service
+//! for each `[store.NAME]` and calls it on behalf of those services. All state is in the host's
+//! storage, and time is the time of the store's history.
 
 #[allow(
     unsafe_code,

@@ -16,7 +16,8 @@ const HISTORY_MAX_RANGE: RangeInclusive<u64> = 1..=10_000_000;
 /// Reads `history-max`.
 ///
 /// # Errors
-/// [`AccessError::Unusable`]: the value is not a number in range, or the configuration cannot be read.
+/// [`AccessError::Unusable`]: the value is not a number in range, or the configuration cannot be
+/// read.
 pub fn history_max() -> Result<u64, AccessError> {
     get(HISTORY_MAX)?.map_or(Ok(HISTORY_MAX_DEFAULT), |text| read_history_max(&text))
 }

@@ -25,7 +25,8 @@ pub struct Form {
 /// Parses the form. Unknown fields are ignored.
 ///
 /// # Errors
-/// [`Refusal::InvalidRequest`]: the body is not a JSON object, or a field is not a string or exceeds 1,000 bytes. The message includes the field's path.
+/// [`Refusal::InvalidRequest`]: the body is not a JSON object, or a field is not a string or
+/// exceeds 1,000 bytes. The message includes the field's path.
 pub fn parse(body: &[u8]) -> Result<Form, Refusal> {
     json::read(body, |reader| {
         let mut form = Form::default();

@@ -13,7 +13,8 @@ const KEY_BYTES_MAX: usize = 255;
 /// unquoted key.
 ///
 /// # Errors
-/// [`Refusal::InvalidRequest`]: there are several values, or the value is not 1 to 255 visible ASCII characters. A quoted key may also contain spaces.
+/// [`Refusal::InvalidRequest`]: there are several values, or the value is not 1 to 255 visible
+/// ASCII characters. A quoted key may also contain spaces.
 pub fn key(values: &[Vec<u8>]) -> Result<Option<String>, Refusal> {
     let refused = |problem: &str| {
         Err(Refusal::InvalidRequest(format!(

@@ -17,7 +17,9 @@ const ELEMENTS_MAX: usize = 1000;
 /// Parses an entire body with `read`.
 ///
 /// # Errors
-/// [`Refusal::InvalidRequest`]: the body is not JSON, a value has the wrong type, nesting exceeds 32 levels, or an array that `read` retains has more than 1,000 elements. The message includes the location.
+/// [`Refusal::InvalidRequest`]: the body is not JSON, a value has the wrong type, nesting exceeds
+/// 32 levels, or an array that `read` retains has more than 1,000 elements. The message includes
+/// the location.
 pub fn read<'a, T>(
     body: &'a [u8],
     read: impl FnOnce(&mut Reader<'a>) -> Result<T, Problem>,

@@ -12,7 +12,8 @@ use crate::refusal::Refusal;
 /// Reads the order in the body of a checkout. Unknown fields are ignored.
 ///
 /// # Errors
-/// [`Refusal::InvalidRequest`]: it is not a JSON object, or a field has the wrong type; the message has the field's path.
+/// [`Refusal::InvalidRequest`]: it is not a JSON object, or a field has the wrong type; the message
+/// has the field's path.
 pub fn parse(body: &[u8], id: String) -> Result<Order, Refusal> {
     json::read(body, |reader| order(reader, id))
 }

@@ -1,7 +1,7 @@
 //! The HTTP server of the admin interface.
 //!
-//! Only operators and read-only clients are served ([`Door`](super::Authenticator)). Every change is logged
-//! with its requester.
+//! Only operators and read-only clients are served ([`Authenticator`](super::Authenticator)). Every
+//! change is logged with its requester.
 //!
 //! A web page in an operator's browser can also send requests to loopback. [`origin`] refuses them
 //! unless they come from this host's console. In addition, a POST must have the content type

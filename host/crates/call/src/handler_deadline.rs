@@ -126,9 +126,11 @@ impl HandlerDeadline {
         if is_missing {
             self.change(|state, now| {
                 state.request = Request::Here;
-                let anew = now.saturating_add(self.time);
+                let renewed = now.saturating_add(self.time);
                 match &mut state.stage {
-                    Stage::Answering(until) | Stage::Finishing(until) => *until = anew.max(*until),
+                    Stage::Answering(until) | Stage::Finishing(until) => {
+                        *until = renewed.max(*until)
+                    }
                     Stage::Sending(missing) => *missing = missing.map(|_| now),
                 }
             });
@@ -196,14 +198,14 @@ impl HandlerDeadline {
     /// Returns the deadline for a call that the handler makes now.
     #[must_use]
     pub fn deadline(&self) -> Duration {
-        let anew = self.clock.monotonic().saturating_add(self.time);
+        let renewed = self.clock.monotonic().saturating_add(self.time);
         let state = self.lock();
         match state.stage {
             Stage::Answering(until) | Stage::Finishing(until) => match state.request {
-                Request::Missing(_) => anew,
+                Request::Missing(_) => renewed,
                 Request::Here | Request::Broken => until,
             },
-            Stage::Sending(_) => anew,
+            Stage::Sending(_) => renewed,
         }
     }
 

@@ -277,7 +277,7 @@ impl ActiveCredentials {
         Ok(Self {
             server: server(ClientPolicy::Hosts, &[HTTP_2, CONTROL, REPLICA])?,
             api_server: server(ClientPolicy::Everyone, &[HTTP_2, HTTP_1])?,
-            admin_server: server(ClientPolicy::Anybody, &[HTTP_1])?,
+            admin_server: server(ClientPolicy::Anonymous, &[HTTP_1])?,
             admin_client: client(HTTP_1)?,
             client: client(HTTP_2)?,
             control: client(CONTROL)?,

@@ -43,7 +43,7 @@ pub(super) enum ClientPolicy {
     /// Hosts and clients of the cluster.
     Everyone,
     /// Hosts, clients, and callers without a certificate, which must authenticate another way.
-    Anybody,
+    Anonymous,
 }
 
 /// Verifies client certificates.
@@ -84,7 +84,7 @@ impl ClientCertVerifier for ClientVerifier {
     }
 
     fn client_auth_mandatory(&self) -> bool {
-        self.admits != ClientPolicy::Anybody && self.webpki.client_auth_mandatory()
+        self.admits != ClientPolicy::Anonymous && self.webpki.client_auth_mandatory()
     }
 
     fn verify_client_cert(
@@ -99,7 +99,7 @@ impl ClientCertVerifier for ClientVerifier {
             .verify_client_cert(certificate, intermediates, now)?;
         let who = who.ok_or(Refusal::Unnamed)?;
         match (who.role, self.admits) {
-            (Role::Host, _) | (Role::Client, ClientPolicy::Everyone | ClientPolicy::Anybody) => {
+            (Role::Host, _) | (Role::Client, ClientPolicy::Everyone | ClientPolicy::Anonymous) => {
                 Ok(verified)
             }
             (Role::Client, ClientPolicy::Hosts) => Err(Refusal::NotAHost { who }.into()),

@@ -114,8 +114,8 @@ impl AdoptedRevisions {
         trial.or(self.value.as_ref())
     }
 
-    /// Records a process start, after which [`AdoptedRevisions::running`] gives the revision to run. Returns
-    /// whether anything changed.
+    /// Records a process start, after which [`AdoptedRevisions::running`] gives the revision to
+    /// run. Returns whether anything changed.
     fn begin(&mut self) -> bool {
         let Some(trial) = &mut self.trial else {
             return false;

@@ -42,7 +42,8 @@ pub enum DiscoveryRequest {
 pub enum Reply {
     /// Response to [`DiscoveryRequest::Hello`], keyed by service.
     Known(BTreeMap<String, ReplicaReport>),
-    /// Response to [`DiscoveryRequest::Join`]: the ID of the new replica, or the reason for refusal.
+    /// Response to [`DiscoveryRequest::Join`]: the ID of the new replica, or the reason for
+    /// refusal.
     Joined(Result<u64, String>),
     /// Response to [`DiscoveryRequest::Survey`].
     Surveyed(Box<Survey>),

@@ -35,8 +35,8 @@ pub struct Progress {
 }
 
 /// A command for the log thread. The channel is unbounded, but
-/// [`Group`](bookshop_replica::group::Group) and the leader's message window limit each group's bytes
-/// in flight.
+/// [`Group`](bookshop_replica::group::Group) and the leader's message window limit each group's
+/// bytes in flight.
 pub enum JournalCommand {
     /// Persist a replica's save.
     Save(GroupId, Save),

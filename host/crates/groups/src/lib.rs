@@ -7,9 +7,9 @@
 //! | log | appends and fsyncs for all groups together ([`journal`]) |
 //! | checkpoint | exists during a checkpoint, and writes applied entries to the state store ([`checkpoint`]) |
 //!
-//! Calls arrive through [`GroupHandle`](bookshop_services::group::GroupHandle). Queries run on other
-//! threads, against [published](bookshop_replica::published) state. With several replicas, they first
-//! request a read index from the group.
+//! Calls arrive through [`GroupHandle`](bookshop_services::group::GroupHandle). Queries run on
+//! other threads, against [published](bookshop_replica::published) state. With several replicas,
+//! they first request a read index from the group.
 //!
 //! # Invariants
 //! - A command gets its result only after a majority has persisted its entry.

@@ -225,13 +225,13 @@ impl RecoveredReplicas {
             entry.is_ok_and(|entry| entry.kind == EntryKind::Change)
         };
         let has_changed = records.iter().any(is_change);
-        let anybody = config
+        let all_hosts = config
             .hosts
             .iter()
             .filter(|_| has_changed)
             .map(|host| &host.name);
         let known = members.iter().flat_map(|roster| roster.hosts.values());
-        let known = known.chain(anybody);
+        let known = known.chain(all_hosts);
         let is_other =
             |host: &&HostName| **host != self.options.host && config.host(host.as_str()).is_some();
         let partners: BTreeSet<HostName> = hosts

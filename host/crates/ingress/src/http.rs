@@ -2,9 +2,10 @@
 //! component's response.
 //!
 //! It uses HTTP/1.1, as browsers and load balancers do over plaintext. `api` and host-to-host
-//! traffic use HTTP/2. Each serving thread has a dedicated [`HttpFrontend`], and runs [`connection`] for
-//! its connections. A request never leaves that thread. No service is called until the request's
-//! target is validated and, unless the body is large, the whole request has arrived.
+//! traffic use HTTP/2. Each serving thread has a dedicated [`HttpFrontend`], and runs
+//! [`connection`] for its connections. A request never leaves that thread. No service is called
+//! until the request's target is validated and, unless the body is large, the whole request has
+//! arrived.
 
 use crate::connection_limit::ConnectionSlot;
 use bookshop_call::dispatch::{CallLocality, Dispatch, Invocation, ServiceId};

@@ -3,8 +3,8 @@
 //!
 //! For a new revision, the task fetches, compiles, loads and links the components without running
 //! them. It then requests its host's turn and records the revision as [on
-//! trial](bookshop_control::host_revision). If only one component changed, the task hot swaps it. Any
-//! other change restarts the host in place.
+//! trial](bookshop_control::host_revision). If only one component changed, the task hot swaps it.
+//! Any other change restarts the host in place.
 //!
 //! The new process adopts the revision once its services run and its groups know their leaders. It
 //! reports that, which passes the turn to the next host. Otherwise it rolls back and reports the

@@ -100,8 +100,8 @@ impl Client {
     }
 
     /// Sends a request to an absolute URL and returns once the response headers have arrived. The
-    /// caller is responsible for the timeout. The response extensions contain the [`SocketAddresses`] of the
-    /// connection.
+    /// caller is responsible for the timeout. The response extensions contain the
+    /// [`SocketAddresses`] of the connection.
     ///
     /// # Errors
     /// See [`SendError`]. A response with an error status is not an error.

@@ -1,9 +1,9 @@
 //! Listening sockets that stay open across an exec of this process.
 //!
 //! The old process image holds the sockets ([`Listeners`]), clears close-on-exec, and lists them in
-//! [`VARIABLE`]. The new image adopts them ([`InheritedListeners`]) and accepts the connections that the
-//! kernel queued in between. The variable starts with the PID, which an exec preserves, so a child
-//! process that inherits the variable ignores it.
+//! [`VARIABLE`]. The new image adopts them ([`InheritedListeners`]) and accepts the connections
+//! that the kernel queued in between. The variable starts with the PID, which an exec preserves, so
+//! a child process that inherits the variable ignores it.
 //!
 //! Socket activation by a service manager works the same way (sd_listen_fds(3)). The manager keeps
 //! its own copies, so connections queue while the service restarts.

@@ -1,9 +1,9 @@
 //! Finds the user that owns the remote end of a local connection.
 //!
-//! The first choice is a [kernel query](sock_diag). Where that is unavailable, as in some containers,
-//! the fallback is `/proc/self/net/tcp` and `tcp6`, which list one TCP socket per line with its
-//! UID. A closed socket stays listed for a while as owned by root, with inode 0. A client that
-//! sends a request and closes immediately must not be mistaken for root.
+//! The first choice is a [kernel query](sock_diag). Where that is unavailable, as in some
+//! containers, the fallback is `/proc/self/net/tcp` and `tcp6`, which list one TCP socket per line
+//! with its UID. A closed socket stays listed for a while as owned by root, with inode 0. A client
+//! that sends a request and closes immediately must not be mistaken for root.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;

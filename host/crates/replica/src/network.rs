@@ -12,7 +12,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 /// Maximum size in bytes of a snapshot chunk that is sent or read. A receiver has capacity for one
-/// chunk per lagging group. [`part`](super::snapshot_chunk) sets the requested size.
+/// chunk per lagging group. [`snapshot_chunk`](super::snapshot_chunk) sets the requested size.
 pub const CHUNK_BYTES_MAX: usize = 4 << 20;
 /// Maximum length of the key after which a chunk starts. Service keys have at most 4,000 bytes,
 /// plus a prefix byte.

@@ -1,5 +1,5 @@
-//! Runs HTTP handlers. Each handler has a dedicated task, which outlives its response. A [`HandlerDeadline`]
-//! enforces its time limits.
+//! Runs HTTP handlers. Each handler has a dedicated task, which outlives its response. A
+//! [`HandlerDeadline`] enforces its time limits.
 
 use super::guest_body::GuestBody;
 use super::{Router, failures};

@@ -1,5 +1,5 @@
-//! Wraps an HTTP request body to notify the call's [`HandlerDeadline`] when the handler is waiting for the
-//! client.
+//! Wraps an HTTP request body to notify the call's [`HandlerDeadline`] when the handler is waiting
+//! for the client.
 
 use bookshop_call::handler_deadline::HandlerDeadline;
 use bookshop_values::payload::Body;

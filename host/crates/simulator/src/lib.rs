@@ -3,10 +3,10 @@
 //!
 //! A run depends only on its seed. The stateful core is the production code:
 //! [`Member`](bookshop_replica::member::Member) with Raft, [`Log`](bookshop_storage::wal::Log),
-//! [`Store`](bookshop_storage::state::Store), and guests run by [`groups::run`](bookshop_groups::run).
-//! Threads, sockets and real files are not simulated, and are covered by whole-process tests.
-//! [`world`] is the event loop, [`invariants`] hold for any service, and each application provides
-//! a [`workload`].
+//! [`Store`](bookshop_storage::state::Store), and guests run by
+//! [`groups::run`](bookshop_groups::run). Threads, sockets and real files are not simulated, and
+//! are covered by whole-process tests. [`world`] is the event loop, [`invariants`] hold for any
+//! service, and each application provides a [`workload`].
 //!
 //! # Invariants
 //! - The binary does not depend on this crate.

@@ -138,8 +138,8 @@ impl CallStats {
         }
     }
 
-    /// Stores a snapshot and drops those that [`CallStats::recent`] no longer needs. Call this every
-    /// [`MARK_EVERY`].
+    /// Stores a snapshot and drops those that [`CallStats::recent`] no longer needs. Call this
+    /// every [`MARK_EVERY`].
     pub fn mark(&self, now: Duration) {
         let _ = self.since_giving_up(now);
         let snapshot = self.snapshot();

@@ -2,9 +2,9 @@
 //!
 //! Hosts use HTTP/2 over mutual TLS 1.3. The router calls [`outgoing`], and [`incoming`] calls
 //! `Dispatch`. [`peers`] holds this host's view of the others, which [`probe`] updates. [`wire`]
-//! owns the connections, and [`message`] and [`envelope_headers`] define the message format. Messages between
-//! replicas use separate connections and a separate format: see [`replicas`]. [`components`]
-//! transfers code.
+//! owns the connections, and [`message`] and [`envelope_headers`] define the message format.
+//! Messages between replicas use separate connections and a separate format: see [`replicas`].
+//! [`components`] transfers code.
 //!
 //! # Invariants
 //! - A connection carries no data until both sides have presented a certificate of this cluster.

@@ -7,8 +7,8 @@
 //!   does not know these hashes responds with a failure and the header `bookshop-unknown-types`.
 //! - Function types, sent to such a host: `POST /types/SERVICE/INTERFACE.FUNCTION` with
 //!   [`SentTypes`](bookshop_services::remote_types::SentTypes) as JSON. The response is 200.
-//! - Wait for changes: `POST /changes/SERVICE` with [`WaitRequestBody`] as JSON. The response is 200 with
-//!   [`WaitResponseBody`], sent on a change or timeout.
+//! - Wait for changes: `POST /changes/SERVICE` with [`WaitRequestBody`] as JSON. The response is
+//!   200 with [`WaitResponseBody`], sent on a change or timeout.
 //! - HTTP request for a handler: the original request, with the handler's service in
 //!   `bookshop-service`. The response is the handler's.
 //! - Failure: a status of 400 or above with the header `bookshop-error` and the body

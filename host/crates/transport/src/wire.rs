@@ -1,8 +1,8 @@
 //! Connections to peers: HTTP/2 over mutual TLS 1.3, opened on first use.
 //!
-//! Each thread that makes calls has a dedicated [`PeerConnections`], so a call never changes threads. This
-//! module exchanges a request for a response, which `outgoing` and `probe` interpret. It also
-//! determines whether the peer may have acted on a failed request.
+//! Each thread that makes calls has a dedicated [`PeerConnections`], so a call never changes
+//! threads. This module exchanges a request for a response, which `outgoing` and `probe` interpret.
+//! It also determines whether the peer may have acted on a failed request.
 
 use crate::chaos::{Chaos, MessageAction};
 use crate::lane::Lane;

@@ -1,5 +1,5 @@
-//! Applications embedded in the binary by `host/crates/embedded/build.rs` when the `demo` feature is enabled:
-//! cluster files and components.
+//! Applications embedded in the binary by `host/crates/embedded/build.rs` when the `demo` feature
+//! is enabled: cluster files and components.
 
 use crate::cli::pack::{Application, PackedPaths, packed, part};
 use bookshop_config::Config;

@@ -17,7 +17,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 const PATIENCE: Duration = Duration::from_secs(30);
 
 /// A user ID that is neither root nor the user running the tests.
-const SOMEBODY: u32 = 4242;
+const OTHER_USER: u32 = 4242;
 
 async fn started(os: Os, keys: &str) -> (TestHost, std::path::PathBuf) {
     let name = unique("host");
@@ -38,7 +38,7 @@ async fn status(host: &TestHost, token: Option<&str>) -> u16 {
 
 #[tokio::test]
 async fn other_users_need_the_token() {
-    let (host, file) = started(with_users(|_| Ok(Some(SOMEBODY))), "").await;
+    let (host, file) = started(with_users(|_| Ok(Some(OTHER_USER))), "").await;
     let token = read_token(&file, &host.os).expect("host should have created the token");
     assert_eq!(status(&host, None).await, 403);
     assert_eq!(status(&host, Some(&token)).await, 200);
@@ -58,7 +58,7 @@ async fn other_users_need_the_token() {
 
 #[tokio::test]
 async fn who_only_reads_changes_nothing_and_changes_are_written_down() {
-    let (host, file) = started(with_users(|_| Ok(Some(SOMEBODY))), "").await;
+    let (host, file) = started(with_users(|_| Ok(Some(OTHER_USER))), "").await;
     let token = |name: &str| read_token(&file.with_file_name(name), &host.os);
     let reading = token("read-token").expect("host should have created the token");
     let operating = token(TOKEN_FILE).expect("host should have created the token");
@@ -126,7 +126,7 @@ async fn crowds_of_strangers_take_no_operators_place() {
     let own = bookshop_os::process::user();
     let user = move |theirs| {
         let is_stranger = known.lock().expect("lock poisoned").contains(&theirs);
-        Ok(Some(if is_stranger { SOMEBODY } else { own }))
+        Ok(Some(if is_stranger { OTHER_USER } else { own }))
     };
     let (host, _) = started(with_users(user), "").await;
     let mut crowd = Vec::new();

@@ -13,7 +13,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 /// Maximum number of concurrent consoles per host.
 const CONSOLES_MAX: usize = 32;
 /// A user ID that is neither root nor the user running the tests.
-const SOMEBODY: u32 = 4242;
+const OTHER_USER: u32 = 4242;
 const EVENTS: &str = "GET /v1/console/events";
 
 /// Sends a request as a browser would, with these headers, and returns the connection.
@@ -139,7 +139,7 @@ async fn a_link_leads_to_the_page_which_nobody_may_frame() {
 #[tokio::test]
 async fn other_users_get_the_page_and_need_the_token_for_the_rest() {
     let name = unique("host");
-    let os = with_users(|_| Ok(Some(SOMEBODY)));
+    let os = with_users(|_| Ok(Some(OTHER_USER)));
     let file = cluster_file(&name, &neighbour());
     let host = TestHost::try_start_on(os, &name, &file).await;
     let host = host.expect("host should start");

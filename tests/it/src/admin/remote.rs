@@ -15,13 +15,13 @@ use std::time::Duration;
 
 const PATIENCE: Duration = Duration::from_secs(30);
 /// A user ID that is neither root nor the user running the tests.
-const SOMEBODY: u32 = 4242;
+const OTHER_USER: u32 = 4242;
 
 #[tokio::test]
 async fn over_tls_certificates_and_tokens_say_who_may_do_what() {
     // Reserved for documentation, so no machine has this address.
     let remote = "192.0.2.1";
-    let os = with_address(remote.parse().expect("address should parse"), SOMEBODY);
+    let os = with_address(remote.parse().expect("address should parse"), OTHER_USER);
     let (name, folder) = (unique("host"), data().join("certs"));
     let keys = format!("operators = [\"ann-{name}\"]\nreaders = [\"bob-{name}\"]");
     let port = free_ports(1)[0];

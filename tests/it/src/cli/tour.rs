@@ -1,8 +1,8 @@
 //! Runs the manual's commands exactly as written, page by page, against one running bookshop.
 //!
 //! Each line of a `sh` block is executed. It must succeed, and its output must contain the text
-//! after `  # → `. With `  # eventually → ` it is repeated until it does, and with `  # fails → ` it
-//! must fail. `bookshop-host run` runs in the background until the end of the page.
+//! after `  # → `. With `  # eventually → ` it is repeated until it does, and with `  # fails → `
+//! it must fail. `bookshop-host run` runs in the background until the end of the page.
 //!
 //! A block marked with a language and a path, such as `toml config/greeter.toml`, must match that
 //! file. Other blocks are ignored.

@@ -1,4 +1,5 @@
-//! Only host/crates/os/src may access the outside world, so that a simulation can replace all such access.
+//! Only host/crates/os/src may access the outside world, so that a simulation can replace all such
+//! access.
 //!
 //! Clippy bans the functions by name (clippy.toml). This rule checks their modules, so it also
 //! catches functions missing from that list.

@@ -1,8 +1,8 @@
 //! The web console: a page that shows the running cluster, served at `/` on every admin interface.
 //!
 //! [`page`] holds the static files, [`feed`] assembles the data while a console is open, [`events`]
-//! streams it, and [`host_report`] is each host's report. Console actions use the same admin requests as
-//! the CLI.
+//! streams it, and [`host_report`] is each host's report. Console actions use the same admin
+//! requests as the CLI.
 
 use crate::{Admin, AdminError};
 use bookshop_os::task::{self, Task};

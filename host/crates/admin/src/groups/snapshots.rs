@@ -49,7 +49,8 @@ pub struct Snapshots {
 /// Makes every replica of a service write a checkpoint.
 ///
 /// # Errors
-/// [`AdminError::NotFound`]: the service is unknown. Failures of individual replicas are reported in the result.
+/// [`AdminError::NotFound`]: the service is unknown. Failures of individual replicas are reported
+/// in the result.
 pub async fn everywhere(admin: &Admin, service: &str) -> Result<Snapshots, AdminError> {
     let group = members(admin, service).await?;
     let mut replicas: Vec<SnapshotResult> = Vec::new();

@@ -1,5 +1,5 @@
-//! The Raft component. `host/crates/embedded/build.rs` compiles the core module, and this module wraps it as a
-//! component.
+//! The Raft component. `host/crates/embedded/build.rs` compiles the core module, and this module
+//! wraps it as a component.
 
 use std::sync::OnceLock;
 use wit_component::ComponentEncoder;

@@ -1,9 +1,9 @@
-//! The built-in Raft implementation: `components/platform/raft`, compiled once, with one long-lived instance
-//! for each group on a host.
+//! The built-in Raft implementation: `components/platform/raft`, compiled once, with one long-lived
+//! instance for each group on a host.
 //!
-//! Replicas use it through [`Consensus`](bookshop_replica::consensus::Consensus), both in production
-//! and in simulations. An instance has no clock, randomness or other external input, so its steps
-//! are deterministic.
+//! Replicas use it through [`Consensus`](bookshop_replica::consensus::Consensus), both in
+//! production and in simulations. An instance has no clock, randomness or other external input, so
+//! its steps are deterministic.
 
 mod bytes;
 mod instance;

@@ -2,9 +2,9 @@
 //!
 //! The supervisor sets the desired state through [`Daemon`]. [`Daemons`] is the thread that all
 //! daemons on a host share, so that a busy daemon does not slow down requests. [`runner`] restarts
-//! a daemon after failures and signals it to stop, and [`execution`] performs one run. A daemon keeps
-//! its store for the whole run and serves no calls from it. Any other functions that it exports run
-//! in separate stores.
+//! a daemon after failures and signals it to stop, and [`execution`] performs one run. A daemon
+//! keeps its store for the whole run and serves no calls from it. Any other functions that it
+//! exports run in separate stores.
 
 mod backoff;
 mod execution;

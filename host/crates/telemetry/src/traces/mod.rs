@@ -136,7 +136,7 @@ impl Traces {
         lock(&self.unsent)
     }
 
-    /// Moves the spans that threads still buffer into [`export_queue`](Self::unsent).
+    /// Moves the spans that threads still buffer into [`unsent`](Self::unsent).
     pub fn gather(&self) {
         drop(self.gathered());
     }
