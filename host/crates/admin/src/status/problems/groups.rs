@@ -23,11 +23,14 @@ pub(super) fn find(facts: &ClusterSnapshot<'_>) -> Vec<Problem> {
         if problems.iter().any(is_in_conflict) {
             continue;
         }
+        let blocked = blocked(facts, group);
         let newest = group.newest();
         // An unresponsive host is reported separately.
         let answers = |it: &&Replica| facts.part(&it.host).is_some();
         let copies = group.replicas.iter().filter(answers);
+        let copies = copies.filter(|it| !blocked.contains_key(it.host.as_str()));
         problems.extend(copies.filter_map(|copy| behind(&group.service, copy, newest)));
+        problems.extend(blocked.into_values());
     }
     for (service, message) in unsettled(&facts.groups) {
         let remedy = "the slices move automatically once all of the service's hosts run the active cluster file";
@@ -50,6 +53,20 @@ fn replicas<'a>(
 fn waiting_reason<'a>(facts: &'a ClusterSnapshot<'_>, group: &GroupSummary) -> Option<&'a str> {
     let mut own = replicas(facts).filter(|(_, it)| it.group == group.service);
     own.find_map(|(_, it)| it.waiting.as_deref())
+}
+
+/// Reports, by host, the replicas that cannot start although their group has a leader.
+fn blocked<'a>(facts: &'a ClusterSnapshot<'_>, group: &GroupSummary) -> BTreeMap<&'a str, Problem> {
+    let own = replicas(facts).filter(|(_, it)| it.group == group.service && group.leader.is_some());
+    own.filter_map(|(host, replica)| {
+        let message = format!("{host} has no replica yet: {}", replica.waiting.as_ref()?);
+        let remedy = format!("if this persists, check that {host} runs the current cluster file");
+        Some((
+            host,
+            warning("replica-behind", &group.service, message, remedy),
+        ))
+    })
+    .collect()
 }
 
 /// Finds groups whose replicas belong to different foundings.
