@@ -126,7 +126,7 @@ mod tests {
         check(
             &Answer::failed(&error, "worker", Some(3)),
             503,
-            r#"{"error":{"code":"SERVICE_UNAVAILABLE","message":"worker is down (worker is unavailable: it is stopped); request 3 is kept"}}"#,
+            r#"{"error":{"code":"SERVICE_UNAVAILABLE","message":"worker is down (worker is unavailable: it is stopped); request 3 is stored"}}"#,
         );
         let error = CallError::DeadlineExceeded(Failure {
             service: "db".into(),

@@ -191,10 +191,13 @@ async fn hosts_that_restart_one_by_one_with_the_most_partitions_are_ready_meanwh
     .await;
     let backup = hosts.file.with_file_name("early.backup");
     let (is_written, output) = command(&hosts, &["backup", backup.to_str().expect("text")]).await;
+    // No slice can move before the other hosts run the new file, so the backup is complete.
     assert!(
-        !is_written && output.contains("63 of its 64 slices"),
+        is_written && output.contains("contains ledger:1 ("),
         "{output}"
     );
+    let (_, status) = command(&hosts, &["status"]).await;
+    assert!(status.contains("63 of its 64 slices"), "{status}");
     // The last kill may happen while slices are moving.
     for host in ["beta", "gamma", "alpha"] {
         assert_eq!(balances(&hosts, host).await, expected);

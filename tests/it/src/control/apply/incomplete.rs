@@ -162,7 +162,7 @@ async fn a_store_that_waits_for_a_host_leaves_the_others_ready() {
     edit(&hosts, |text| text + &store("carts", &HOSTS));
     let (code, output) = apply(&hosts, &["--no-wait"]).await;
     assert_eq!(code, 0, "{output}");
-    let problems = until_problem(&hosts, "group-waiting", "waiting for gamma").await;
+    let problems = until_problem(&hosts, "group-waiting", "no response from gamma").await;
     let is_lost = |it: &Value| it["about"] == "carts" && it["kind"] == "no-leader";
     assert!(!problems.iter().any(is_lost), "{problems:?}");
     until_ready(&hosts, "alpha").await;
