@@ -32,11 +32,41 @@ fn is_its_fault(guests: &Guests, plan: &Plan, kind: Kind) -> bool {
     simulate(guests, &without, kind, false).is_ok()
 }
 
-/// Returns the first seed that exposes a bug, and the violation.
-fn find(guests: &Guests, options: &Options, bug: Bug) -> Option<(u64, Violation)> {
+/// Runs one seed with a bug, and returns the violation that the bug causes.
+fn expose(guests: &Guests, options: &Options, bug: Bug, seed: u64) -> Option<Violation> {
     let mutant = bug.of_host();
     let needs_hosts = mutant.is_some_and(AnyMutant::needs_hosts);
     let hosts = if needs_hosts { HOSTS } else { 1 };
+    let plan = options.plan(options.seeds.start + seed);
+    let kind = bug.kind().unwrap_or_else(|| options.kind(plan.seed));
+    let plan = Plan {
+        mutant,
+        faults: bug.faults(),
+        hosts: options.hosts.unwrap_or(hosts),
+        calls: options.calls.unwrap_or(kind.calls()),
+        ..plan
+    };
+    let violation = simulate(guests, &plan, kind, false).err()?;
+    is_its_fault(guests, &plan, kind).then_some(*violation)
+}
+
+/// Returns the seed that exposed a bug according to `results.md`, which counts from 1.
+fn recorded_seed(bug: Bug) -> Option<u64> {
+    let start = format!("| `{}` |", bug.name());
+    let mut rows = include_str!("../results.md").lines();
+    let row = rows.find(|row| row.starts_with(&start))?;
+    let count: u64 = row.rsplit('|').nth(1)?.trim().parse().ok()?;
+    count.checked_sub(1)
+}
+
+/// Returns the first seed that exposes a bug, and the violation.
+fn find(guests: &Guests, options: &Options, bug: Bug) -> Option<(u64, Violation)> {
+    if options.recorded
+        && let Some(seed) = recorded_seed(bug)
+        && let Some(violation) = expose(guests, options, bug, seed)
+    {
+        return Some((seed, violation));
+    }
     let next = AtomicU64::new(0);
     let first = Mutex::new(None::<(u64, Violation)>);
     let limit = AtomicU64::new(SEEDS_MAX);
@@ -48,21 +78,10 @@ fn find(guests: &Guests, options: &Options, bug: Bug) -> Option<(u64, Violation)
                     if seed >= limit.load(Ordering::Relaxed) {
                         return;
                     }
-                    let plan = options.plan(options.seeds.start + seed);
-                    let kind = bug.kind().unwrap_or_else(|| options.kind(plan.seed));
-                    let plan = Plan {
-                        mutant,
-                        faults: bug.faults(),
-                        hosts: options.hosts.unwrap_or(hosts),
-                        calls: options.calls.unwrap_or(kind.calls()),
-                        ..plan
-                    };
-                    if let Err(violation) = simulate(guests, &plan, kind, false)
-                        && is_its_fault(guests, &plan, kind)
-                    {
+                    if let Some(violation) = expose(guests, options, bug, seed) {
                         let mut first = first.lock().unwrap_or_else(PoisonError::into_inner);
                         if first.as_ref().is_none_or(|(other, _)| seed < *other) {
-                            *first = Some((seed, *violation));
+                            *first = Some((seed, violation));
                         }
                         limit.fetch_min(seed, Ordering::Relaxed);
                     }
@@ -101,4 +120,16 @@ pub fn run(guests: &Guests, options: &Options) -> Result<bool> {
     }
     print_totals(mutants.len() as u64 - missed, missed);
     Ok(missed == 0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_bug_has_a_recorded_seed() {
+        for bug in Bug::all() {
+            assert!(recorded_seed(bug).is_some(), "{}", bug.name());
+        }
+    }
 }

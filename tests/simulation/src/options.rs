@@ -55,6 +55,9 @@ pub struct Options {
     /// Measure how quickly each deliberate bug is found.
     #[arg(long, conflicts_with = "mutant")]
     pub mutants: bool,
+    /// With --mutants, first try the seed that results.md records for each bug.
+    #[arg(long, requires = "mutants")]
+    pub recorded: bool,
     /// Host binary that compiles components. Defaults to the one next to this binary.
     #[arg(long)]
     pub program: Option<PathBuf>,

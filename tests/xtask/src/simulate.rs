@@ -29,7 +29,7 @@ const USUAL: [&[&str]; 4] = [
     &["--seeds", "0..150"],
     &["--seeds", "0..30", "--workload", "partitions"],
     &["--every-action"],
-    &["--mutants"],
+    &["--mutants", "--recorded"],
 ];
 const QUICK: [&[&str]; 1] = [&["--seeds", "0..60"]];
 const ALL: [&[&str]; 4] = [
