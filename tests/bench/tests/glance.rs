@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 const PATIENCE: Duration = Duration::from_secs(900);
 
 #[test]
+#[ignore = "takes four minutes; runs with `cargo xtask test --all`"]
 fn measurements_work() {
     install_wrk();
     let data = paths::data().expect("tests use the release profile");

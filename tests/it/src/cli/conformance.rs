@@ -63,6 +63,7 @@ async fn assert_fails_alike(cluster: &Cluster, through: &str, service: &str) {
 }
 
 #[tokio::test]
+#[ignore = "builds five languages; runs with `cargo xtask test --all`"]
 async fn every_language_returns_every_value_as_it_came_and_fails_in_words() {
     let data = paths::repository().join("target/marshalling/data");
     let _ = std::fs::remove_dir_all(&data);

@@ -156,7 +156,13 @@ impl Step {
             }
             Self::Units => tests(root, &profile, &["--lib"], &crates, 1, extent),
             // Two tests per core, because most of them wait for elections, deadlines and restarts.
-            Self::Hosts => tests(root, &profile, &[], &hosts, 2, extent),
+            Self::Hosts => {
+                let slow: &[&str] = match extent {
+                    Extent::All => &["--", "--include-ignored"],
+                    Extent::Quick | Extent::Usual => &[],
+                };
+                tests(root, &profile, slow, &hosts, 2, extent)
+            }
             Self::Components => tests(root, &profile, &COMPONENTS, &rest, 1, extent),
             Self::Scripts => check(scripts::run(root)?),
             Self::Deploy => check(deploy::run(root)?),
@@ -191,7 +197,8 @@ pub fn tests(
     extent: Extent,
 ) -> Result<Totals> {
     let runner = |arguments: &[&str]| {
-        let mut command = profile.cargo(&[arguments, selection].concat(), packages);
+        let mut command = profile.cargo(arguments, packages);
+        command.args(selection);
         if extent == Extent::All {
             command.env(ALL_VARIABLE, "1");
         }
