@@ -38,6 +38,15 @@ def wait_until_ready(admin_port: int) -> None:
     until(f"the host at port {admin_port} is ready", lambda: request(f"127.0.0.1:{admin_port}", "/readyz")[0] == 200)
 
 
+def have_identities(admin_ports: list[int]) -> bool:
+    """Returns whether every group has one identity on all hosts. Groups of a release report zero."""
+    identities: dict[str, set[str | None]] = {}
+    for port in admin_ports:
+        for replica in json.loads(request(f"127.0.0.1:{port}", "/v1/status?scope=host")[1])["replicas"]:
+            identities.setdefault(replica["group"], set()).add(replica["founding"])
+    return bool(identities) and all(len(found) == 1 and int(found.pop() or 0) for found in identities.values())
+
+
 class Upgrade(unittest.TestCase):
     def test_no_order_fails_during_a_rolling_upgrade_from_f895dda(self) -> None:
         self.upgrade("f895dda", 27000, lambda: None)
@@ -83,3 +92,4 @@ class Upgrade(unittest.TestCase):
                 customers.add(shops[place])
                 customers.go_on(f"after {host} was upgraded")
                 verify()
+            until("every group has an identity", lambda: have_identities([first_port + 301 + place for place in range(3)]))
