@@ -30,11 +30,11 @@ use suite::Extent;
 const USAGE: &str = "\
 cargo xtask COMMAND
 
-  test [STEP …]   run all checks or the named steps; prints each step's duration, then `N passed, N failed`
+  test [STEP …]   run the standard checks or the named steps; prints each step's duration, then `N passed, N failed`
                   --quick: a subset for small changes · --all: also checks that rarely find anything new
   unit CRATE [FILTER]
                   run the unit tests of one crate of the host, for example `unit storage wal`
-  simulate …      run the stateful services on simulated hosts: --seeds A..B --faults LIST --mutants --every-action --help
+  simulate …      run the stateful services on simulated hosts: --seeds A..B --faults LIST --mutants [--recorded] --every-action --help
   tidy [--json]   check the repository rules that the compiler cannot enforce
   build-guests    build the components, fixtures and Python guests as WebAssembly (needs Python 3)
   package [KIND]  build packages into target/dist: tarball, deb, image, crate (all by default)
