@@ -157,3 +157,19 @@ async fn groups_that_cannot_be_founded_stop_neither_a_backup_nor_the_way_back() 
     operator.expect_keys("carts", &["only-on-gamma"]).await;
     operator.hosts.stop_all().await;
 }
+
+#[tokio::test]
+async fn a_group_that_shrinks_while_a_host_is_down_keeps_its_quorum() {
+    // The partitions number their replicas in different orders, so beta comes first in one of them.
+    let mut operator = Operator::start(&Layout::from([(LEDGER, ledger(3))])).await;
+    operator.write("beta", LEDGER, "before").await;
+    operator.hosts.kill("alpha").await;
+    let shrunk = Section {
+        partitions: 3,
+        ..on(&["gamma"])
+    };
+    operator.apply(&Layout::from([(LEDGER, shrunk)]), &[]).await;
+    operator.write("beta", LEDGER, "after").await;
+    operator.expect_keys(LEDGER, &["after", "before"]).await;
+    operator.hosts.stop_all().await;
+}

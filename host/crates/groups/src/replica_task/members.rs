@@ -301,11 +301,14 @@ impl ReplicaTask {
         if !origin.is_configured || roster.is_joint() || !wanted.all(votes) {
             return Ok(());
         }
-        let mut unwanted = roster
+        let unwanted = roster
             .hosts
             .values()
             .filter(|host| !origin.hosts.contains(host));
-        let Some(host) = unwanted.next().cloned() else {
+        let unwanted: Vec<HostName> = unwanted.cloned().collect();
+        // Removing a responsive voter before one that is down would cost the group its quorum.
+        let keeps_quorum = |host: &HostName| !self.loses_majority(&Change::Remove(host.clone()));
+        let Some(host) = unwanted.into_iter().find(keeps_quorum) else {
             return Ok(());
         };
         let change = Change::Remove(host.clone());
