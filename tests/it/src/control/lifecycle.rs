@@ -173,3 +173,24 @@ async fn a_group_that_shrinks_while_a_host_is_down_keeps_its_quorum() {
     operator.expect_keys(LEDGER, &["after", "before"]).await;
     operator.hosts.stop_all().await;
 }
+
+#[tokio::test]
+async fn a_partition_that_waits_for_a_host_does_not_block_a_swap() {
+    let mut operator = Operator::start(&Layout::from([(LEDGER, ledger(1))])).await;
+    operator.write("beta", LEDGER, "before").await;
+    operator.hosts.kill("alpha").await;
+    operator
+        .apply(&Layout::from([(LEDGER, ledger(2))]), &[])
+        .await;
+    let component = operator.component(1);
+    let swap = [
+        "swap",
+        LEDGER,
+        component.to_str().expect("the path is UTF-8"),
+    ];
+    let (code, output) = operator.roll_out(&swap).await;
+    assert_eq!(code, 0, "{output}");
+    operator.write("beta", LEDGER, "after").await;
+    operator.expect_keys(LEDGER, &["after", "before"]).await;
+    operator.hosts.stop_all().await;
+}

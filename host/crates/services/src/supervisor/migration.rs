@@ -11,6 +11,8 @@ use bookshop_config::PinnedComponent;
 use bookshop_os::clock::timeout;
 use bookshop_replica::transaction::{Access, CallTransaction};
 use bookshop_runtime::short_digest;
+use bookshop_types::slice::SLICES;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The caller name that the component sees.
@@ -65,7 +67,12 @@ impl SupervisorTask {
     async fn try_migrations(&self, slot: &Slot, version: Version) -> Result<(), String> {
         let version = Arc::new(version);
         let limits = &slot.service.config.limits;
+        let mut tested = BTreeSet::new();
         for group in &slot.groups {
+            // The remaining partitions own no slice, and may not be founded yet.
+            if tested.len() == usize::from(SLICES) {
+                break;
+            }
             let read = timeout(self.options.os.clock.as_ref(), limits.time, group.read()).await;
             let Ok(Ok(snapshot)) = read else {
                 if version.migration.is_none() {
@@ -79,6 +86,7 @@ impl SupervisorTask {
                 let (view, bytes_max) = (snapshot.view.clone(), limits.storage_bytes);
                 let work = CallTransaction::new(view, meta, meta.time_ms, bytes_max, Access::Write);
                 self.try_migration(slot, &version, work).await?;
+                tested.extend(meta.slice);
             }
         }
         Ok(())
