@@ -15,13 +15,13 @@ pub fn cargo(root: &Path, arguments: &[&str]) -> Command {
     )
 }
 
-/// Builds a command that runs in `root`.
-pub fn program(root: &Path, name: &str, arguments: &[&str]) -> Command {
+/// Builds a command that runs in `directory`, with the installed tools on its `PATH`.
+pub fn program(directory: &Path, name: &str, arguments: &[&str]) -> Command {
     let mut command = Command::new(name);
-    command.args(arguments).current_dir(root);
+    command.args(arguments).current_dir(directory);
     let path = std::env::var_os("PATH").unwrap_or_default();
-    let go = root.join(prerequisites::GO).join("bin");
-    if let Ok(path) = std::env::join_paths(std::env::split_paths(&path).chain([go])) {
+    let go = crate::root().map(|root| root.join(prerequisites::GO).join("bin"));
+    if let Ok(path) = std::env::join_paths(std::env::split_paths(&path).chain(go)) {
         command.env("PATH", path);
     }
     // Wasmtime would capture a native backtrace for every guest error.
@@ -106,4 +106,19 @@ fn announce(command: &Command) {
         .unwrap_or_default()
         .to_string_lossy();
     println!("$ {name} {}", arguments.join(" "));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_installed_go_is_found_from_any_directory() {
+        let root = crate::root().expect("cargo runs the tests");
+        let command = program(&root.join("components"), "go", &[]);
+        let path = command.get_envs().find(|(name, _)| *name == "PATH");
+        let path = path.and_then(|(_, value)| value).expect("PATH is set");
+        let last = std::env::split_paths(path).last();
+        assert_eq!(last, Some(root.join("target/go/bin")));
+    }
 }
