@@ -2,9 +2,9 @@
 
 from wit_world import exports
 
-from live import service
+import service
 
 
 class {{Interface}}(exports.{{Interface}}):
     def greet(self, name: str) -> str:
-        return service().greet(name)
+        return service.greet(name)

@@ -1,4 +1,4 @@
-"""The service's logic. Edit it here; `python3 -m unittest` tests it without WebAssembly."""
+"""The service's logic. It runs natively too, so `.venv/bin/python -m unittest` tests it without WebAssembly."""
 
 
 def greet(name: str) -> str:

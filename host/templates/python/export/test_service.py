@@ -3,10 +3,6 @@ import unittest
 from service import greet
 
 
-class Greets(unittest.TestCase):
-    def test_by_name(self):
+class Greetings(unittest.TestCase):
+    def test_greets_by_name(self) -> None:
         self.assertEqual(greet("Ann"), "Hello, Ann!")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,16 +1,18 @@
 import unittest
 
-from service import answer
+from service import app
 
 
-class Answers(unittest.TestCase):
-    def test_greets_by_name(self):
-        self.assertEqual(answer("GET", "/", b""), (200, "Hello, world!\n"))
-        self.assertEqual(answer("GET", "/Ann", b""), (200, "Hello, Ann!\n"))
-
-    def test_refuses_what_it_does_not_know(self):
-        self.assertEqual(answer("PUT", "/Ann", b"")[0], 405)
+def request(method: str, path: str) -> tuple[str, bytes]:
+    statuses: list[str] = []
+    body = app({"REQUEST_METHOD": method, "PATH_INFO": path}, lambda status, headers: statuses.append(status))
+    return statuses[0], b"".join(body)
 
 
-if __name__ == "__main__":
-    unittest.main()
+class Greetings(unittest.TestCase):
+    def test_greets_by_name(self) -> None:
+        self.assertEqual(request("GET", "/"), ("200 OK", b"Hello, world!\n"))
+        self.assertEqual(request("GET", "/Ann"), ("200 OK", b"Hello, Ann!\n"))
+
+    def test_rejects_other_methods(self) -> None:
+        self.assertEqual(request("PUT", "/Ann")[0], "405 Method Not Allowed")

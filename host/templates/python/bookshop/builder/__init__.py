@@ -1,0 +1,1 @@
+"""The build, which runs natively in the directory of the service."""
