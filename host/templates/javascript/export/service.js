@@ -1,5 +1,6 @@
-// The service's logic. Edit it here; `npm test` tests it without WebAssembly.
+// The functions that `wit/world.wit` exports. `npm test` tests them without WebAssembly.
 
+/** @param {string} name */
 export function greet(name) {
   return `Hello, ${name}!`;
 }

@@ -1,4 +1,4 @@
-// The service's logic. Edit it here; `npm test` tests it without WebAssembly.
+// The functions that `wit/world.wit` exports. `npm test` tests them without WebAssembly.
 
 export function greet(name: string): string {
   return `Hello, ${name}!`;

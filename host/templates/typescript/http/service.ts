@@ -1,13 +1,11 @@
-// The request handler. Edit `answer`; `npm test` tests it without WebAssembly.
+// The request handler. Edit `fetch`; `npm test` tests it without WebAssembly.
 
-export interface Answer {
-  status: number;
-  text: string;
-}
-
-/** Returns the status and the body of the response. */
-export function answer(method: string, path: string, body: string): Answer {
-  if (method !== "GET") return { status: 405, text: `${method} is not allowed\n` };
-  const name = path.split("/").at(-1) || "world";
-  return { status: 200, text: `Hello, ${name}!\n` };
-}
+export default {
+  async fetch(request: Request): Promise<Response> {
+    if (request.method !== "GET") {
+      return new Response(`${request.method} is not allowed\n`, { status: 405, headers: { allow: "GET" } });
+    }
+    const name = new URL(request.url).pathname.split("/").at(-1) || "world";
+    return new Response(`Hello, ${name}!\n`);
+  },
+};
