@@ -1,9 +1,10 @@
 //! Fuzzes user-supplied files: the cluster file, and the components and database addresses it
-//! names.
+//! names. Also fuzzes stored password hashes.
 
 use bookshop_config::Config;
 use bookshop_config::capabilities::postgres::Address;
 use bookshop_runtime::check_header;
+use bookshop_runtime::imports::passwords::StoredHash;
 use std::path::Path;
 
 /// Parses a cluster file.
@@ -42,6 +43,22 @@ pub fn postgres_address(input: &[u8]) {
             );
         }
         Err(reason) => assert!(!reason.is_empty()),
+    }
+}
+
+/// Parses a stored password hash and checks its cost.
+///
+/// # Panics
+/// An accepted hash needs too much memory or matches an empty output, or a hash is refused without
+/// a reason.
+pub fn password_hash(input: &[u8]) {
+    let checked = StoredHash::parse(&String::from_utf8_lossy(input)).and_then(|stored| {
+        assert!(!stored.matches(&[]));
+        stored.memory_kib()
+    });
+    match checked {
+        Ok(memory_kib) => assert!(memory_kib <= 257 << 10),
+        Err(reason) => assert!(!reason.to_string().is_empty()),
     }
 }
 

@@ -3,5 +3,6 @@
 mod daemons;
 mod environment;
 mod keyvalue;
+mod passwords;
 mod postgres;
 mod stores;

@@ -18,6 +18,15 @@ pub enum Grant {
         /// The port, never 0.
         port: u16,
     },
+    /// `http:*.DOMAIN:PORT` or `http:*:PORT`: send HTTP requests to the servers that match, but
+    /// only at public addresses.
+    HttpWildcard {
+        /// The lowercase domain whose subdomains match, without a trailing dot. `None` matches every
+        /// name and IP address.
+        domain: Option<String>,
+        /// The port, never 0.
+        port: u16,
+    },
     /// `tcp:HOST:PORT`: open TCP connections to this server.
     Tcp {
         /// In resolver form: a lowercase name or an IP address, with IPv6 without brackets.
@@ -49,10 +58,57 @@ pub enum Grant {
     },
 }
 
+/// The addresses that a grant lets an HTTP request reach, from narrowest to widest.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum HttpReach {
+    /// Only addresses on the public internet. Anyone may control a name that a wildcard matches.
+    Public,
+    /// Any address, because the operator named the server.
+    Any,
+}
+
+impl Grant {
+    /// Returns what this grant allows for a request to `host`, in URL form, and `port`.
+    #[must_use]
+    pub fn http_reach(&self, host: &str, port: u16) -> Option<HttpReach> {
+        match self {
+            Self::Http {
+                host: granted,
+                port: granted_port,
+            } if *granted_port == port => {
+                granted.eq_ignore_ascii_case(host).then_some(HttpReach::Any)
+            }
+            Self::HttpWildcard {
+                domain,
+                port: granted_port,
+            } if *granted_port == port => {
+                let matches = domain.as_ref().is_none_or(|it| is_subdomain(host, it));
+                matches.then_some(HttpReach::Public)
+            }
+            _ => None,
+        }
+    }
+}
+
+fn is_subdomain(host: &str, domain: &str) -> bool {
+    let host = canonical(host);
+    let labels = host.strip_suffix(domain);
+    labels.is_some_and(|labels| labels.ends_with('.')) && is_domain(&host)
+}
+
+/// Returns a name in lower case and without a trailing dot.
+fn canonical(name: &str) -> String {
+    name.strip_suffix('.').unwrap_or(name).to_ascii_lowercase()
+}
+
 impl fmt::Display for Grant {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Http { host, port } => write!(f, "http:{host}:{port}"),
+            Self::HttpWildcard { domain, port } => match domain {
+                Some(domain) => write!(f, "http:*.{domain}:{port}"),
+                None => write!(f, "http:*:{port}"),
+            },
             Self::Tcp { host, port } if host.contains(':') => write!(f, "tcp:[{host}]:{port}"),
             Self::Tcp { host, port } => write!(f, "tcp:{host}:{port}"),
             Self::Listen { address } => write!(f, "listen:{address}"),
@@ -68,13 +124,30 @@ impl FromStr for Grant {
     type Err = InvalidValue;
 
     fn from_str(text: &str) -> Result<Self, InvalidValue> {
-        read(text).ok_or_else(|| Kind::Grants.invalid(text, guess(text).as_deref()))
+        read(text).ok_or_else(|| invalid(text))
+    }
+}
+
+fn invalid(text: &str) -> InvalidValue {
+    let meant = guess(text);
+    match text.split_once(':') {
+        Some(("http" | "https", scope)) if scope.contains('*') => {
+            let example = meant.as_deref().unwrap_or("http:*.example.org:443");
+            InvalidValue(format!(
+                "{text:?} is not a wildcard grant; write \"http:*.DOMAIN:PORT\" or \"http:*:PORT\", for example {example:?}"
+            ))
+        }
+        Some(("tcp" | "udp" | "env", scope)) if scope.contains('*') => InvalidValue(format!(
+            "{text:?} has a wildcard, which only http grants support; write one grant for each name"
+        )),
+        _ => Kind::Grants.invalid(text, meant.as_deref()),
     }
 }
 
 fn read(text: &str) -> Option<Grant> {
     let (capability, scope) = text.split_once(':')?;
     match capability {
+        "http" if scope.starts_with('*') => wildcard(scope),
         "http" => target(scope).map(|(host, port)| Grant::Http {
             host: in_url(host),
             port,
@@ -88,6 +161,23 @@ fn read(text: &str) -> Option<Grant> {
         }),
         _ => None,
     }
+}
+
+/// Parses `*.DOMAIN:PORT` or `*:PORT`.
+fn wildcard(text: &str) -> Option<Grant> {
+    let (pattern, port) = text.rsplit_once(':')?;
+    let port = port.parse().ok().filter(|port| *port > 0)?;
+    if pattern == "*" {
+        return Some(Grant::HttpWildcard { domain: None, port });
+    }
+    let domain = canonical(pattern.strip_prefix("*.")?);
+    // A pattern such as `*.0.0.1` is meant for IP addresses.
+    let is_numeric = domain.rsplit('.').next()?.parse::<u64>().is_ok();
+    let domain = Some(domain).filter(|domain| is_domain(domain) && !is_numeric)?;
+    Some(Grant::HttpWildcard {
+        domain: Some(domain),
+        port,
+    })
 }
 
 /// Parses a listen address with a fixed port.
@@ -144,10 +234,10 @@ fn guess(text: &str) -> Option<String> {
         .split(['/', '?', '#'])
         .next()
         .unwrap_or_default();
+    let has_port = target(authority).is_some() || wildcard(authority).is_some();
     let guess = match scheme {
-        "http" if target(authority).is_some() => format!("http:{authority}"),
+        "http" | "https" if has_port => format!("http:{authority}"),
         "http" => format!("http:{authority}:80"),
-        "https" if target(authority).is_some() => format!("http:{authority}"),
         "https" => format!("http:{authority}:443"),
         "listen" | "listen-udp" => format!(
             "{scheme}:127.0.0.1:{}",
@@ -173,6 +263,8 @@ mod tests {
             "http:api.example.org:443",
             "http:10.0.0.1:80",
             "http:[::1]:80",
+            "http:*.example.org:443",
+            "http:*:443",
             "tcp:localhost:5432",
             "http:order_db:8080",
             "tcp:[2001:db8::1]:5432",
@@ -228,7 +320,6 @@ mod tests {
             ":",
             "http:",
             "http::80",
-            "http:*:80",
             "tcp:host",
             "tcp:host:0",
             "tcp:host:70000",
@@ -241,6 +332,48 @@ mod tests {
         ] {
             assert!(text.parse::<Grant>().is_err(), "{text:?}");
         }
+    }
+
+    #[test]
+    fn a_wildcard_matches_subdomains_at_any_depth_on_its_port() {
+        let check = |grant: &str, hosts: &str, expected| {
+            let grant: Grant = grant.parse().expect(grant);
+            for host in hosts.split(' ') {
+                assert_eq!(grant.http_reach(host, 443), expected, "{grant} {host}");
+                assert_eq!(grant.http_reach(host, 80), None, "{grant} {host}");
+            }
+        };
+        let (public, any) = (Some(HttpReach::Public), Some(HttpReach::Any));
+        for grant in ["http:*.shop.test:443", "http:*.SHOP.test.:443"] {
+            check(grant, "a.shop.test a.b.shop.test A.Shop.Test.", public);
+            check(grant, "shop.test shop.test. .shop.test myshop.test", None);
+            check(grant, "a.shop.test.other.test a.shop.test..", None);
+            check(grant, "a..shop.test *.shop.test [::1%.shop.test", None);
+        }
+        check("http:*:443", "shop.test 11.0.0.1 [2003::1]", public);
+        check("http:shop.test:443", "shop.test SHOP.test", any);
+        check("http:shop.test:443", "a.shop.test shop.test.", None);
+        check("tcp:shop.test:443", "shop.test", None);
+    }
+
+    #[test]
+    fn a_malformed_wildcard_is_refused_with_the_valid_forms() {
+        let message = |text: &str| text.parse::<Grant>().expect_err(text).to_string();
+        expect![[r#""https://*.shop.test" is not a wildcard grant; write "http:*.DOMAIN:PORT" or "http:*:PORT", for example "http:*.shop.test:443""#]]
+            .assert_eq(&message("https://*.shop.test"));
+        let scopes = "* *:0 *:* a.test:* *.:80 **:80 *a.test:80 a*.test:80 a.*.test:80 \
+            *.*.test:80 *..test:80 *.test..:80 *.0.0.1:80 10.*:80 [*]:80";
+        for scope in scopes.split(' ') {
+            let message = message(&format!("http:{scope}"));
+            assert!(message.contains("is not a wildcard grant"), "{message}");
+        }
+        for text in ["tcp:*:5432", "udp:*.shop.test:53", "env:AWS_*"] {
+            assert!(message(text).contains("only http grants support"), "{text}");
+        }
+        check(
+            "listen:*:80",
+            expect![[r#"for example "listen:127.0.0.1:80""#]],
+        );
     }
 
     #[track_caller]

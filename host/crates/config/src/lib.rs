@@ -61,7 +61,7 @@ pub use cluster::Cluster;
 pub use collector::{Collector, Protocol};
 pub use environment::GuestEnvironment;
 pub use error::{ConfigError, InvalidValue, Problem};
-pub use grant::Grant;
+pub use grant::{Grant, HttpReach};
 pub use host::Host;
 pub use key_doc::{KeyDoc, WhenOmitted};
 pub use kind::Kind;

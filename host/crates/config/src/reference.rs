@@ -421,7 +421,7 @@ const CORE_KEYS: &[KeyDoc] = &[
         Kind::Path,
         "Directory that the component sees as /, read-only. Relative to the cluster file's directory. It must exist on every host that runs the service. Each host reads it when it loads the service.",
     ),
-    KeyDoc::optional("service.NAME.grants", Kind::Grants, "External resources that the component may access. Nothing is granted by default."),
+    KeyDoc::optional("service.NAME.grants", Kind::Grants, "External resources that the component may access. Nothing is granted by default. The HOST of an http grant may be *.DOMAIN or *, which reach only public addresses."),
     KeyDoc::optional(
         "service.NAME.links.INTERFACE",
         Kind::Table,

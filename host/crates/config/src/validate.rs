@@ -171,6 +171,8 @@ pub(super) fn check_grants(hosts: &[RawHost], services: &[RawService], report: &
         let (ip, port) = match &grant.value {
             Grant::Http { host, port } | Grant::Tcp { host, port } => (this_machine(host), *port),
             Grant::Listen { address } => (Some(address.ip()), address.port()),
+            // A wildcard names no address, so only the check at run time applies.
+            Grant::HttpWildcard { .. } => continue,
             // The admin interface accepts only TCP connections.
             Grant::Udp { .. } | Grant::ListenUdp { .. } | Grant::Env { .. } => continue,
         };

@@ -1,11 +1,14 @@
-//! Deterministic replacements of the disk, the clock and randomness, for tests and the simulator.
+//! Deterministic replacements of the disk, the clock, the network and randomness, for tests and
+//! the simulator.
 //!
 //! The binary refers to none of them, so the linker leaves them out.
 
 pub mod disk;
+mod network;
 pub mod random;
 mod sim_clock;
 
+pub use network::RecordingNetwork;
 pub use sim_clock::SimClock;
 
 use crate::clock::Sleep;

@@ -25,6 +25,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 mod connector;
 mod proxies;
+mod public;
 
 pub use connector::{ConnectError, SocketAddresses};
 pub use proxies::{Proxies, is_loopback};
@@ -49,6 +50,9 @@ pub struct Options {
     pub proxies: Proxies,
     /// Addresses that the client refuses to reach, directly or through a proxy.
     pub closed: Arc<[SocketAddr]>,
+    /// Reaches only addresses on the public internet. Through a proxy, every request then uses a
+    /// tunnel to an address that this host has resolved and checked.
+    pub is_public_only: bool,
     /// Replaces the default TLS configuration for the server, though not for a proxy.
     pub tls: Option<Arc<ClientConfig>>,
     /// The name to expect in the server's certificate, if not the host of the URL.

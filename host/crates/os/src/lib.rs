@@ -31,6 +31,7 @@ pub mod listeners;
 pub mod network;
 pub mod owner;
 pub mod process;
+pub mod public_address;
 pub mod service_manager;
 pub mod signal;
 pub mod stream;

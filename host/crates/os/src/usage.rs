@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use std::fs;
 use std::io;
+use std::time::Duration;
 
 /// The kernel counts CPU time in hundredths of a second on all supported platforms.
 const TICK_MS: u64 = 10;
@@ -32,6 +33,13 @@ pub fn own() -> io::Result<Usage> {
         )
     };
     read(&stat, &status).ok_or_else(foreign)
+}
+
+/// Returns the CPU time that the current thread has used.
+#[must_use]
+pub fn thread_cpu() -> Duration {
+    let time = rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime);
+    Duration::try_from(time).unwrap_or_default()
 }
 
 /// Returns the number of open file descriptors, including sockets.

@@ -26,8 +26,8 @@ const WASI: &[(&str, &str)] = files![
 /// The platform package: the host's interfaces beyond WASI.
 const PLATFORM: &[(&str, &str)] = files![
     "platform/call-error.wit" "platform/changes.wit" "platform/context.wit" "platform/lifecycle.wit" "platform/migration.wit"
-    "platform/outbox.wit" "platform/postgres.wit" "platform/scratch.wit" "platform/storage.wit" "platform/telemetry.wit"
-    "platform/timers.wit"
+    "platform/outbox.wit" "platform/passwords.wit" "platform/postgres.wit" "platform/scratch.wit" "platform/storage.wit"
+    "platform/telemetry.wit" "platform/timers.wit"
 ];
 
 /// Whether functions that may block are marked `async`.

@@ -195,6 +195,20 @@ fn whatever_a_database_address_says_it_is_refused_with_a_reason_or_read() {
 }
 
 #[test]
+fn a_mutated_password_hash_is_refused_with_a_reason_or_within_the_limits() {
+    const HASHES: &str =
+        include_str!("../../../../host/crates/runtime/src/imports/passwords/vectors.txt");
+    let hashes = Vec::from_iter(HASHES.lines().filter(|line| !line.starts_with('#')));
+    run("password hash", 100_000, |random| {
+        let mut text = hashes[random.below(hashes.len())].as_bytes().to_vec();
+        for _ in 0..=random.below(3) {
+            random.mutate(&mut text);
+        }
+        fuzz::password_hash(&text);
+    });
+}
+
+#[test]
 fn whatever_a_file_begins_with_it_is_no_component_unless_it_says_so() {
     run("component header", 200_000, |random| {
         let mut bytes = b"\0asm\x0d\0\x01\0".to_vec();

@@ -79,7 +79,7 @@ fn a_key_prints_all_its_facts() {
         expect![[r#"
             service.NAME.grants
                 list of "http:HOST:PORT", "tcp:HOST:PORT", "listen:IP:PORT", "udp:HOST:PORT", "listen-udp:IP:PORT", "env:NAME", optional
-                External resources that the component may access. Nothing is granted by default."#]],
+                External resources that the component may access. Nothing is granted by default. The HOST of an http grant may be *.DOMAIN or *, which reach only public addresses."#]],
     );
 }
 

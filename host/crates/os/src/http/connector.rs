@@ -1,7 +1,7 @@
 //! Opens the connections of a [`Client`](super::Client): TCP through
 //! [`Network`](crate::Network), then a proxy tunnel and TLS where needed.
 
-use super::{Options, cause};
+use super::{Options, cause, public};
 use crate::connect::{ConnectFailure, addresses, connect, is_closed};
 use crate::network::end_if_silent;
 use crate::{Network, Os, trust};
@@ -14,7 +14,7 @@ use hyper_util::rt::TokioIo;
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -34,6 +34,9 @@ pub enum ConnectError {
     /// The name resolves to one of [`Options::closed`].
     #[error("{0} is the admin interface of a host")]
     Closed(SocketAddr),
+    /// The name has no public address, and [`Options::is_public_only`] is set.
+    #[error("{0} is not a public address")]
+    NotPublic(IpAddr),
     /// The name has no address, or no address accepts the connection.
     #[error("cannot connect: {0}")]
     Unreachable(Arc<io::Error>),
@@ -99,20 +102,18 @@ impl Connector {
     /// Returns the proxy that receives requests for `url` as plain HTTP/1.1. All other proxied
     /// traffic uses a tunnel.
     pub(super) fn forwarding_proxy(&self, url: &Uri) -> Option<Intercept> {
-        let is_forwarded = !is_secure(url) && !self.0.options.is_http2;
+        let options = &self.0.options;
+        let is_forwarded = !is_secure(url) && !options.is_http2 && !options.is_public_only;
         self.0.proxies.intercept(url).filter(|_| is_forwarded)
     }
 
     async fn open(self, url: Uri) -> Result<Stream, ConnectError> {
         let options = &self.0.options;
         let stream = match self.0.proxies.intercept(&url) {
+            proxy if options.is_public_only => self.open_public(proxy.as_ref(), &url).await?,
             Some(proxy) => {
                 self.check_proxied(&url).await?;
-                let opened = self.open_proxied(&proxy, &url).await;
-                opened.map_err(|reason| ConnectError::Proxy {
-                    proxy: proxy.uri().to_string(),
-                    reason,
-                })?
+                self.open_through(&proxy, &url).await?
             }
             None => self.open_tcp(&url, &options.closed).await?,
         };
@@ -126,6 +127,35 @@ impl Connector {
         stream
             .secure(config, options.server_name.clone(), &url)
             .await
+    }
+
+    /// Connects to the first public address of the URL's host that can be reached.
+    async fn open_public(
+        &self,
+        proxy: Option<&Intercept>,
+        url: &Uri,
+    ) -> Result<Stream, ConnectError> {
+        let (network, closed) = (self.0.network.as_ref(), &self.0.options.closed);
+        let mut failed = ConnectError::Unreachable(Arc::new(io::ErrorKind::NotFound.into()));
+        for checked in public::destinations(network, closed, host(url), port(url)).await? {
+            let opened = match proxy {
+                Some(proxy) => self.open_through(proxy, &checked).await,
+                None => self.open_tcp(&checked, closed).await,
+            };
+            match opened {
+                Ok(stream) => return Ok(stream),
+                Err(error) => failed = error,
+            }
+        }
+        Err(failed)
+    }
+
+    async fn open_through(&self, proxy: &Intercept, url: &Uri) -> Result<Stream, ConnectError> {
+        let opened = self.open_proxied(proxy, url).await;
+        opened.map_err(|reason| ConnectError::Proxy {
+            proxy: proxy.uri().to_string(),
+            reason,
+        })
     }
 
     async fn open_tcp(&self, url: &Uri, closed: &[SocketAddr]) -> Result<Stream, ConnectError> {

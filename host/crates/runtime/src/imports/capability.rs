@@ -29,6 +29,7 @@ static CAPABILITIES: &[Capability] = &[
     super::timers::CAPABILITY,
     super::outbox::CAPABILITY,
     super::postgres::CAPABILITY,
+    super::passwords::CAPABILITY,
     super::telemetry::CAPABILITY,
     super::context::CAPABILITY,
     super::service::CALL_ERROR,

@@ -35,6 +35,7 @@ mod keyvalue;
 mod lifecycle;
 mod logging;
 mod outbox;
+pub mod passwords;
 mod postgres;
 pub mod response_commit;
 mod scratch;

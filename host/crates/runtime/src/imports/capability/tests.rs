@@ -46,6 +46,7 @@ fn computation_is_free_and_external_access_needs_a_grant() {
     check("wasi:clocks/wall-clock@0.2.6", FREE);
     check("wasi:http/types@0.2.6", FREE);
     check("bookshop:platform/telemetry@0.1.0", FREE);
+    check("bookshop:platform/passwords@0.1.0", FREE);
     check("wasi:http/outgoing-handler@0.2.6", Some(http::GRANT_LINE));
     check("wasi:http/client@0.3.0", Some(http::GRANT_LINE));
     check(

@@ -1,11 +1,10 @@
-//! Outgoing HTTP, restricted to `http:HOST:PORT` grants.
+//! Outgoing HTTP, restricted to `http:HOST:PORT` grants. Wildcards reach only public addresses.
 
 use crate::imports::capability::{Capability, Requirement, WASI_VERSIONS};
 use crate::imports::sockets::refused;
 use crate::service::Service;
 use bookshop_call::envelope::Envelope;
 use bookshop_call::envelope::trace::{self, TraceParent};
-use bookshop_config::Grant;
 use http::uri::Scheme;
 use http::{HeaderMap, HeaderValue};
 use std::sync::Arc;
@@ -58,20 +57,6 @@ impl Outgoing {
             }
         }
     }
-
-    fn is_granted(&self, host: &str, port: u16) -> bool {
-        self.service.config.grants.iter().any(|grant| match grant {
-            Grant::Http {
-                host: granted,
-                port: granted_port,
-            } => granted.eq_ignore_ascii_case(host) && *granted_port == port,
-            Grant::Tcp { .. }
-            | Grant::Udp { .. }
-            | Grant::Listen { .. }
-            | Grant::ListenUdp { .. }
-            | Grant::Env { .. } => false,
-        })
-    }
 }
 
 /// Returns the port of a URI, or the default port of its scheme.
@@ -97,26 +82,18 @@ impl WasiHttpHooks for Outgoing {
         _received: Io,
     ) -> ResponseFuture {
         let (host, port) = (request.uri().host().unwrap_or(""), port(request.uri()));
-        if !self.is_granted(host, port) {
+        let grants = self.service.config.grants.iter();
+        let Some(reach) = grants.filter_map(|it| it.http_reach(host, port)).max() else {
             let what = format!("a request to {host}:{port}");
             refused(&self.service, &what, Some(&format!("http:{host}:{port}")));
             return Box::new(std::future::ready(Err(Error::HttpRequestDenied)));
-        }
+        };
         let service = Arc::clone(&self.service);
         self.name_trace(request.headers_mut());
-        Box::new(async move { send::send(&service, request, options.unwrap_or_default()).await })
+        let options = options.unwrap_or_default();
+        Box::new(async move { send::send(&service, reach, request, options).await })
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_request_without_a_port_goes_to_that_of_its_scheme() {
-        let port = |uri: &str| port(&uri.parse().expect("a valid URI"));
-        assert_eq!(port("http://localhost/"), 80);
-        assert_eq!(port("https://localhost/"), 443);
-        assert_eq!(port("http://localhost:443/"), 443);
-    }
-}
+mod tests;

@@ -3,6 +3,7 @@
 use super::{Io, ResponseWithIo, port};
 use crate::imports::sockets::{closed, refused};
 use crate::service::Service;
+use bookshop_config::HttpReach;
 use bookshop_os::clock::{Elapsed, Sleep, sleep};
 use bookshop_os::http::{Client, ConnectError, Options, Proxies, SendError, cause};
 use bookshop_os::{Clock, clock, trust};
@@ -25,26 +26,32 @@ use wasmtime_wasi_http::{Error, RequestOptions, WasiBody};
 /// first.
 const WAIT_MAX: Duration = Duration::from_secs(600);
 
+type OwnedClient = (Weak<Service>, HttpReach, Arc<Client>);
+
 thread_local! {
-    /// One client per service, so that services never share a connection. Per thread, because a
-    /// connection belongs to the runtime that opened it.
-    static CLIENTS: RefCell<Vec<(Weak<Service>, Arc<Client>)>> = const { RefCell::new(Vec::new()) };
+    /// One client per service and reach, so that services never share a connection, and a wildcard
+    /// never gets one that was opened without its check. Per thread, because a connection belongs to
+    /// the runtime that opened it.
+    static CLIENTS: RefCell<Vec<OwnedClient>> = const { RefCell::new(Vec::new()) };
 }
 
-fn client(service: &Arc<Service>) -> Arc<Client> {
+pub(super) fn client(service: &Arc<Service>, reach: HttpReach) -> Arc<Client> {
     CLIENTS.with_borrow_mut(|clients| {
         let key = Arc::downgrade(service);
-        if let Some((_, client)) = clients.iter().find(|(owner, _)| owner.ptr_eq(&key)) {
+        let is_it =
+            |(owner, its_reach, _): &&OwnedClient| owner.ptr_eq(&key) && *its_reach == reach;
+        if let Some((.., client)) = clients.iter().find(is_it) {
             return Arc::clone(client);
         }
-        clients.retain(|(owner, _)| owner.strong_count() > 0);
+        clients.retain(|(owner, ..)| owner.strong_count() > 0);
         let options = Options {
             proxies: Proxies::from_environment(),
             closed: Arc::clone(&service.closed),
+            is_public_only: reach == HttpReach::Public,
             ..Options::default()
         };
         let client = Arc::new(Client::new(options, &service.os));
-        clients.push((key, Arc::clone(&client)));
+        clients.push((key, reach, Arc::clone(&client)));
         client
     })
 }
@@ -53,6 +60,7 @@ fn client(service: &Arc<Service>) -> Arc<Client> {
 /// arrived. Logs failures.
 pub(super) async fn send(
     service: &Arc<Service>,
+    reach: HttpReach,
     mut request: Request<WasiBody>,
     options: RequestOptions,
 ) -> ResponseWithIo {
@@ -65,7 +73,7 @@ pub(super) async fn send(
     *request.uri_mut() = Uri::from_parts(parts).map_err(|_| Error::HttpRequestUriInvalid)?;
     let mut request = request.map(|body| body.map_err(Into::into).boxed_unsync());
 
-    let (client, clock) = (client(service), &service.os.clock);
+    let (client, clock) = (client(service, reach), &service.os.clock);
     let mut connection = capture_connection(&mut request);
     let late = async {
         let connected = async {
@@ -81,7 +89,7 @@ pub(super) async fn send(
     };
     let sent = tokio::select! {
         biased;
-        sent = client.send(request) => sent.map_err(|error| convert(service, &error)),
+        sent = client.send(request) => sent.map_err(|error| convert(service, &target, &error)),
         error = late => Err((error.to_string(), error)),
     };
     let response = sent.map_err(|(reason, error)| {
@@ -98,12 +106,18 @@ pub(super) async fn send(
 }
 
 /// Returns the reason for the log and the error for the component.
-fn convert(service: &Service, error: &SendError) -> (String, Error) {
+fn convert(service: &Service, target: &str, error: &SendError) -> (String, Error) {
     let copy = |error: &io::Error| io::Error::new(error.kind(), error.to_string());
     let mut reason = chain(error);
     let converted = match error {
         SendError::Connect(ConnectError::Closed(address)) => {
             refused(service, &closed(*address), None);
+            Error::HttpRequestDenied
+        }
+        SendError::Connect(ConnectError::NotPublic(_)) => {
+            let what =
+                format!("a request to {target}, because wildcards reach only public addresses");
+            refused(service, &what, Some(&format!("http:{target}")));
             Error::HttpRequestDenied
         }
         SendError::Connect(ConnectError::Unreachable(error)) => Error::Connect(copy(error)),

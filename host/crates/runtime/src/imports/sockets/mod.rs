@@ -238,9 +238,11 @@ fn look_up(service: &Arc<Service>, name: &str) -> Result<Task<LookupResult>, Err
     }
     let is_granted = service.config.grants.iter().any(|grant| match grant {
         Grant::Tcp { host, .. } | Grant::Udp { host, .. } => *host == name,
-        Grant::Listen { .. } | Grant::ListenUdp { .. } | Grant::Http { .. } | Grant::Env { .. } => {
-            false
-        }
+        Grant::Listen { .. }
+        | Grant::ListenUdp { .. }
+        | Grant::Http { .. }
+        | Grant::HttpWildcard { .. }
+        | Grant::Env { .. } => false,
     });
     if !is_granted && name == LOCALHOST {
         // `localhost` always means this machine (RFC 6761, section 6.3), so no resolver is queried.
