@@ -6,17 +6,22 @@ use crate::cli::failure::Failure;
 use bookshop_certificates::{self as certificates, Identity};
 use bookshop_client::Client;
 use bookshop_config::{self as config, HostName};
-use bookshop_os::Os;
+use bookshop_os::{Os, process};
 use clap::Args;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
+/// The default API address.
+const DEFAULT: &str = "127.0.0.1:7201";
+/// Environment variable used when `--api` is not given.
+const VARIABLE: &str = "BOOKSHOP_API";
+
 /// Selects the host to call through.
 #[derive(Debug, Clone, Args)]
 pub(super) struct Api {
-    /// API address of a host on this machine
-    #[arg(long = "api", value_name = "ADDR", default_value = "127.0.0.1:7201", value_parser = address)]
-    address: SocketAddr,
+    /// API address of a host on this machine [env: BOOKSHOP_API] [default: 127.0.0.1:7201]
+    #[arg(long = "api", value_name = "ADDR", value_parser = address)]
+    address: Option<SocketAddr>,
     /// Cluster file, for calling through a host on another machine
     #[arg(long, value_name = "FILE", requires_all = ["host", "client"], conflicts_with = "address")]
     cluster: Option<PathBuf>,
@@ -36,8 +41,15 @@ impl Api {
     pub(super) async fn connect(&self, os: &Os) -> Result<Client, Failure> {
         match (&self.cluster, &self.host, &self.client) {
             (Some(file), Some(host), Some(client)) => certified(file, host, client, os).await,
-            (_, _, _) => Ok(Client::connect(self.address, os).await?),
+            (_, _, _) => Ok(Client::connect(self.address()?, os).await?),
         }
+    }
+
+    fn address(&self) -> Result<SocketAddr, Failure> {
+        let text = process::variable(VARIABLE).filter(|it| !it.is_empty());
+        let fallback = || address(text.as_deref().unwrap_or(DEFAULT));
+        let found = self.address.map_or_else(fallback, Ok);
+        found.map_err(|error| Failure::usage(format!("{VARIABLE}: {error}")))
     }
 }
 

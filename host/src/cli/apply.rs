@@ -74,6 +74,7 @@ pub(crate) async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
             Proposal::again(admin.get(os, &path, WITHIN).await?)?
         }
     };
+    proposal.refuse_dev_builds(os)?;
     let losses = if arguments.accept_data_loss {
         DataLossPolicy::Accepted
     } else {

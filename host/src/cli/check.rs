@@ -117,14 +117,7 @@ pub(crate) async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     config.path.clone_from(&arguments.config);
     if arguments.build {
         // The check below reports build failures for each service.
-        build::build(
-            &config,
-            &build::target(&config),
-            None,
-            os,
-            &Console::default(),
-        )
-        .await?;
+        build::build(&config, None, build::Mode::Full, os, &Console::default()).await?;
     }
     let findings = check(&config, os).await?;
     let is_ok = findings.iter().all(|finding| finding.ok);
@@ -170,7 +163,7 @@ async fn check(config: &Config, os: &Os) -> Result<Vec<Finding>, Failure> {
             Ok(loaded) => linker
                 .link(service, loaded, &exporters)
                 .map_err(|error| chain(&error))
-                .and_then(|_| files(config, service, os))
+                .and_then(|_| files(config, service, loaded, os))
                 .and_then(|()| capability::check(service, os)),
             Err(reason) => Err(reason.clone()),
         };
@@ -182,7 +175,8 @@ async fn check(config: &Config, os: &Os) -> Result<Vec<Finding>, Failure> {
         Finding {
             name: service.name.to_string(),
             ok: result.is_ok(),
-            stale: build::staleness(config, service, os).map(|reason| reason.to_string()),
+            stale: build::staleness(config, service, build::Mode::Full, os)
+                .map(|reason| reason.to_string()),
             digest: loaded.map(|loaded| loaded.digest.clone()),
             bytes: loaded.map(|loaded| loaded.bytes),
             exports: loaded
@@ -195,8 +189,13 @@ async fn check(config: &Config, os: &Os) -> Result<Vec<Finding>, Failure> {
     Ok(findings.collect())
 }
 
-/// Checks that a service's files are readable on this machine.
-fn files(config: &Config, service: &ServiceConfig, os: &Os) -> Result<(), String> {
+/// Checks that a service's files are readable on this machine, and fit beside the embedded ones.
+fn files(
+    config: &Config,
+    service: &ServiceConfig,
+    loaded: &LoadedComponent,
+    os: &Os,
+) -> Result<(), String> {
     let limit = service.limits.files_bytes;
     let read = ServiceFiles::read(
         &service.surroundings,
@@ -204,7 +203,8 @@ fn files(config: &Config, service: &ServiceConfig, os: &Os) -> Result<(), String
         &ProtectedPaths::of(config),
         os.disk.as_ref(),
     );
-    read.map(drop).map_err(|error| chain(&error))
+    let room = read.and_then(|given| given.check_room(&loaded.embedded, limit));
+    room.map_err(|error| chain(&error))
 }
 
 /// Returns a note if a service reads files that must be identical on several machines.

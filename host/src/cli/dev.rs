@@ -6,12 +6,14 @@
 
 use crate::cli::admin::Admin;
 use crate::cli::apply::{Proposal, Waiting, lines};
+use crate::cli::build::Mode;
 use crate::cli::cluster_state::active;
 use crate::cli::failure::Failure;
 use crate::cli::lifecycle::DRAIN_WAIT;
+use crate::cli::oci::fetch;
 use crate::cli::output::Style;
 use crate::cli::progress::Console;
-use crate::cli::{build, check, run};
+use crate::cli::{build, check, launcher, run};
 use bookshop_config::{Config, ServiceConfig};
 use bookshop_control::difference::DataLossPolicy;
 use bookshop_os::clock::sleep;
@@ -54,11 +56,16 @@ pub(super) async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
             arguments.config.display()
         )));
     }
-    let running = run::Arguments::all_hosts(arguments.config.clone(), arguments.data);
+    let file = fetch::application(arguments.config.clone(), arguments.data.as_deref(), os).await?;
+    let options = launcher::Options {
+        data: arguments.data,
+        mode: Mode::Dev,
+        ..launcher::Options::new(file, os.clone())
+    };
     let mut watcher = Watcher::new(&arguments.config, os);
     tokio::select! {
         biased;
-        ended = run::run(running, os) => ended,
+        ended = launcher::run(options) => ended.map_err(run::failure),
         never = watcher.watch() => match never {},
     }
 }
@@ -101,7 +108,7 @@ impl<'a> Watcher<'a> {
         let services = config.iter().flat_map(Config::own_services);
         for service in services {
             // The service was edited while others were being built, so mark it as unseen.
-            let is_stale = |config| build::staleness(config, service, self.os).is_some();
+            let is_stale = |config| build::staleness(config, service, Mode::Dev, self.os).is_some();
             if config.as_ref().is_some_and(is_stale) {
                 now.services.remove(service.name.as_str());
             }
@@ -117,8 +124,9 @@ impl<'a> Watcher<'a> {
             let is_edited = |service: &&ServiceConfig| {
                 let name = service.name.as_str();
                 // An edited cluster file may change how a component is built.
-                let is_stale =
-                    |config: &Config| build::staleness(config, service, self.os).is_some();
+                let is_stale = |config: &Config| {
+                    build::staleness(config, service, Mode::Dev, self.os).is_some()
+                };
                 now.services.get(name) != self.seen.services.get(name)
                     || is_file_edited && config.as_ref().is_some_and(is_stale)
             };
@@ -186,8 +194,8 @@ impl<'a> Watcher<'a> {
     async fn act(&self, edited: &[String]) -> Result<(), Failure> {
         let config = check::read(self.path, self.os)?;
         let started = self.os.clock.monotonic();
-        let (target, progress) = (build::target(&config), Console::default());
-        let report = build::build(&config, &target, Some(edited), self.os, &progress).await?;
+        let progress = Console::default();
+        let report = build::build(&config, Some(edited), Mode::Dev, self.os, &progress).await?;
         if !report.unbuilt.is_empty() {
             return Err(Failure::failed(format!(
                 "{} cannot be built",

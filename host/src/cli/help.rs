@@ -37,7 +37,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Observe", &["status", "top", "logs", "trace"]),
     ("Data", &["store", "group", "backup", "restore", "storage"]),
     ("Package", &["pack", "push", "pull", "inspect"]),
-    ("Test", &["chaos", "load", "vectors"]),
+    ("Test", &["test", "chaos", "load", "vectors"]),
 ];
 
 /// Returns clap's help template, with the grouped commands in place of the flat list.

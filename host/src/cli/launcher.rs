@@ -20,10 +20,13 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::Notify;
 
 mod cluster;
 mod readiness;
 mod supervisor;
+
+pub(super) use readiness::until_up;
 
 /// Retry interval for a host that cannot start because its disk is full.
 const ROOM_PAUSE: Duration = Duration::from_secs(1);
@@ -43,8 +46,29 @@ pub(super) struct Options {
     pub supervised: bool,
     /// Message to print once all hosts are up.
     pub greeting: Option<String>,
+    /// How stale components are built.
+    pub mode: build::Mode,
+    /// Stops all hosts when it is notified.
+    pub stop: Arc<Notify>,
     /// Operating system access.
     pub os: Os,
+}
+
+impl Options {
+    /// Returns the options for running all hosts of a file.
+    pub(super) fn new(config: PathBuf, os: Os) -> Self {
+        Self {
+            config,
+            host: None,
+            data: None,
+            restart: true,
+            supervised: false,
+            greeting: None,
+            mode: build::Mode::Full,
+            stop: Arc::default(),
+            os,
+        }
+    }
 }
 
 /// The reason why `run` ended unexpectedly.
@@ -105,7 +129,7 @@ pub(super) async fn run(mut options: Options) -> Result<(), RunError> {
     }
     let config = Arc::new(config);
     if !options.supervised {
-        build::prepare(&config, &options.os).await?;
+        build::prepare(&config, options.mode, &options.os).await?;
         let prepared = certificates::prepare(&config, &options.os)?;
         if !prepared.is_empty() {
             console::line(&prepared.to_string());

@@ -18,6 +18,7 @@ mod exec;
 mod failure;
 mod wit_sync;
 
+mod adapter;
 mod admin;
 mod api;
 mod backup;
@@ -49,6 +50,8 @@ mod storage;
 mod store;
 mod swap;
 mod table;
+mod templates;
+mod test;
 mod top;
 mod trace;
 mod vectors;
@@ -81,7 +84,7 @@ enum Command {
     Demo(demo::Arguments),
     /// Create an application, or add a service to the current one, in one of several languages
     #[command(
-        after_help = "Outside an application, this creates one: a cluster file and a service. Inside one, it adds a service and appends its section to the cluster file. If cargo builds the services as one workspace, as in the bookshop, specify the cluster file with --into. Existing files are never overwritten.\n\nExamples:\n  bookshop-host new shop\n  bookshop-host new shop --lang python\n  bookshop-host new greeter --lang javascript --export greeter\n  bookshop-host new page --lang python --import greeter"
+        after_help = "Outside an application, this creates one: a cluster file and a service. Inside one, it adds a service and appends its section to the cluster file. If cargo builds the services as one workspace, as in the bookshop, specify the cluster file with --into. Existing files are never overwritten.\n\nExamples:\n  bookshop-host new shop\n  bookshop-host new shop --lang python\n  bookshop-host new shop --framework flask\n  bookshop-host new greeter --lang javascript --export greeter\n  bookshop-host new page --lang python --import greeter"
     )]
     New(new::Arguments),
     /// Build stale components, then start every host in the cluster file as a separate process
@@ -94,6 +97,11 @@ enum Command {
         after_help = "Requires the cluster's control state: `control = true` under `[cluster]`. Saved changes are built and swapped in on all hosts, and state is preserved. If a change fails to build or is incompatible, the error is printed and the cluster keeps running unchanged.\n\nExample:\n  bookshop-host dev config/cluster.toml"
     )]
     Dev(dev::Arguments),
+    /// Run a command against the application, started on free ports with temporary data
+    #[command(
+        after_help = "Builds the application, starts all its hosts on this machine, runs the command, stops the hosts and deletes their data. The exit code is the command's.\nThe command gets the first host's addresses in BOOKSHOP_URL, BOOKSHOP_API and BOOKSHOP_ADMIN, and the URLs of all hosts in BOOKSHOP_URLS, separated by spaces. Other bookshop-host commands read these variables.\n\nExamples:\n  bookshop-host test -- npm run e2e\n  bookshop-host test config/cluster.toml -- sh -c 'curl --fail $BOOKSHOP_URL/todos'"
+    )]
+    Test(test::Arguments),
     /// Build and compile the components that are missing or stale
     #[command(
         after_help = "Examples:\n  bookshop-host build\n  bookshop-host build config/cluster.toml fraud-detection"
@@ -293,6 +301,7 @@ impl Cli {
             Command::New(arguments) => new::run(&arguments, os),
             Command::Run(arguments) => run::run(arguments, os).await,
             Command::Dev(arguments) => dev::run(arguments, os).await,
+            Command::Test(arguments) => test::run(arguments, os).await,
             Command::Build(arguments) => build::run(arguments, os).await,
             Command::Check(arguments) => check::run(arguments, os).await,
             Command::Pack(arguments) => pack::run(&arguments, os).await,

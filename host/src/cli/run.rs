@@ -49,22 +49,6 @@ pub(super) enum LogFormat {
     Json,
 }
 
-impl Arguments {
-    /// Returns the arguments for running all hosts of a file.
-    pub(crate) fn all_hosts(config: PathBuf, data: Option<PathBuf>) -> Self {
-        Self {
-            config,
-            host: None,
-            data,
-            clock_ahead: None,
-            clock_behind: None,
-            no_restart: false,
-            log: LogFormat::Text,
-            supervised: false,
-        }
-    }
-}
-
 /// Runs the hosts until they are stopped.
 ///
 /// # Errors
@@ -93,13 +77,11 @@ pub(super) async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
         os.clock = Arc::new(SkewedClock::new(os.clock, ahead, behind));
     }
     let options = launcher::Options {
-        config,
         host,
         data,
         restart: !no_restart,
         supervised,
-        greeting: None,
-        os,
+        ..launcher::Options::new(config, os)
     };
     launcher::run(options).await.map_err(failure)
 }

@@ -92,6 +92,7 @@ impl Swap {
             Failure::usage(format!("cannot read {}: {error}", self.file.display()))
         })?;
         component::check_header(&self.file, &bytes).map_err(|error| Failure::operation(&error))?;
+        crate::cli::build::refuse_dev_build(&self.file, os.disk.as_ref())?;
         let (_, mut current) = active(&self.how.admin, os).await?;
         let before = of(&current, self.service.as_str())?.clone();
         let (digest, bytes) = (component::digest(&bytes), bytes.len() as u64);

@@ -57,6 +57,8 @@ fn what_a_person_types_is_understood() {
     for line in [
         "bookshop-host build",
         "bookshop-host demo",
+        "bookshop-host test -- npm test --silent",
+        "bookshop-host new shop --framework hono",
         "bookshop-host demo --port 8100 --data shop",
         "bookshop-host demo --course lab1-postgres",
         "bookshop-host status --ready",

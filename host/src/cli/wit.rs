@@ -14,6 +14,8 @@ mod component;
 pub(crate) mod packages;
 mod show;
 
+pub(super) use bindings::go_module;
+
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
     /// Show the WASI and platform packages available to services, or write them to a directory

@@ -7,4 +7,5 @@ mod conformance;
 mod dev;
 mod exec;
 mod languages;
+mod test_command;
 mod tour;

@@ -1,5 +1,6 @@
 //! The `build` key of a service.
 
+use std::fmt;
 use std::path::{Path, PathBuf};
 
 use super::error::{InvalidValue, KeyLocation, LocatedValue};
@@ -21,12 +22,70 @@ pub enum Build {
 pub struct BuildCommand {
     /// The command line.
     pub command: String,
-    /// A command line to run first if the executable in `command` is missing.
+    /// A command line to run first: always with `language`, and otherwise if the executable in
+    /// `command` is missing.
     pub install: Option<String>,
     /// The working directory.
     pub folder: PathBuf,
     /// The component's source files and directories.
     pub watch: Vec<PathBuf>,
+    /// The language whose adapter provides the commands.
+    pub language: Option<Language>,
+}
+
+/// The subdirectory of a service that holds its language's adapter.
+pub const ADAPTER_FOLDER: &str = "bookshop";
+
+/// A language that has an adapter.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Language {
+    /// Python.
+    Python,
+    /// JavaScript and TypeScript.
+    Javascript,
+    /// Go.
+    Go,
+    /// Rust.
+    Rust,
+    /// C.
+    C,
+}
+
+impl Language {
+    fn parse(text: &str) -> Result<Self, InvalidValue> {
+        match text.to_ascii_lowercase().as_str() {
+            "python" => Ok(Self::Python),
+            "javascript" | "typescript" => Ok(Self::Javascript),
+            "go" => Ok(Self::Go),
+            "rust" => Ok(Self::Rust),
+            "c" => Ok(Self::C),
+            _ => Err(InvalidValue(format!(
+                "{text:?} has no adapter; write python, javascript, typescript, go, rust or c, or use command and output instead"
+            ))),
+        }
+    }
+
+    /// Returns the command line of one step of the adapter's build program.
+    fn command(self, step: &str) -> String {
+        let (interpreter, extension) = match self {
+            Self::Python => ("python3", "py"),
+            Self::Javascript => ("node", "mjs"),
+            Self::Go | Self::Rust | Self::C => ("sh", "sh"),
+        };
+        format!("{interpreter} {ADAPTER_FOLDER}/build.{extension} {step}")
+    }
+}
+
+impl fmt::Display for Language {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(match self {
+            Self::Python => "python",
+            Self::Javascript => "javascript",
+            Self::Go => "go",
+            Self::Rust => "rust",
+            Self::C => "c",
+        })
+    }
 }
 
 /// A [`Build`] whose paths have not been resolved yet.
@@ -42,9 +101,12 @@ pub(super) struct RawCommand {
     /// The output file, relative to `folder`.
     output: String,
     watch: Vec<String>,
+    language: Option<Language>,
 }
 
-/// Keys that are valid only with `command`.
+/// Keys that `language` replaces.
+const OF_OTHER_TOOLS: [&str; 4] = ["cargo", "command", "output", "install"];
+/// Keys that do not apply to `cargo`.
 const OF_COMMANDS: [&str; 4] = ["output", "folder", "watch", "install"];
 
 impl RawBuild {
@@ -56,9 +118,30 @@ impl RawBuild {
         let folder = section.text_or_default("folder", path::file);
         let watch = section.list("watch", path::file);
         let install = section.text("install", not_empty);
+        let language = section.text("language", Language::parse);
+        let texts = |list: Vec<LocatedValue<String>>| list.into_iter().map(|at| at.value).collect();
+        let watch = watch.map_or_else(|| vec![".".to_owned()], texts);
         let has = |key: &str| section.place_if_present(key);
         let problem = |place: &KeyLocation, message: &str| section.problem(place, message);
         let raw = match (has("cargo"), has("command")) {
+            _ if has("language").is_some() => {
+                for place in OF_OTHER_TOOLS.into_iter().filter_map(has) {
+                    problem(
+                        &place,
+                        "cannot be combined with language; remove one of them",
+                    );
+                }
+                language.map(|at| {
+                    Self::Command(RawCommand {
+                        command: at.value.command("build"),
+                        install: Some(at.value.command("install")),
+                        folder: folder.value,
+                        output: "service.wasm".to_owned(),
+                        watch,
+                        language: Some(at.value),
+                    })
+                })
+            }
             (Some(_), Some(command)) => {
                 problem(
                     &command,
@@ -83,15 +166,14 @@ impl RawBuild {
                         "is missing; name the file that the command writes, for example output = \"greeter.wasm\"",
                     );
                 }
-                let texts =
-                    |list: Vec<LocatedValue<String>>| list.into_iter().map(|at| at.value).collect();
                 command.zip(output).map(|(command, output)| {
                     Self::Command(RawCommand {
                         command: command.value,
                         install: install.map(|at| at.value),
                         folder: folder.value,
                         output: output.value,
-                        watch: watch.map_or_else(|| vec![".".to_owned()], texts),
+                        watch,
+                        language: None,
                     })
                 })
             }
@@ -99,7 +181,7 @@ impl RawBuild {
                 let place = section.place_of("cargo", section.place.span.clone());
                 problem(
                     &place,
-                    "is missing; add cargo = \"fraud-detection\", or command and output",
+                    "is missing; add language = \"python\", or cargo = \"fraud-detection\", or command and output",
                 );
                 None
             }
@@ -130,6 +212,7 @@ impl RawBuild {
                 Build::Command(BuildCommand {
                     command: raw.command,
                     install: raw.install,
+                    language: raw.language,
                     watch: raw.watch.iter().map(|it| path::at(&folder, it)).collect(),
                     folder,
                 })

@@ -53,7 +53,7 @@ mod values;
 mod tests;
 
 pub use artifact::Artifact;
-pub use build::{Build, BuildCommand};
+pub use build::{ADAPTER_FOLDER, Build, BuildCommand, Language};
 pub use callers::{API, Callers, HOST};
 pub use capabilities::keyvalue::{DEFAULT_BUCKET, Store};
 pub use chaos::Chaos;

@@ -190,9 +190,14 @@ const CORE_KEYS: &[KeyDoc] = &[
     KeyDoc::optional(
         "service.NAME.wasm",
         Kind::Path,
-        "Path of the component, relative to the cluster file's directory. With build.cargo, the name of the file that cargo writes. Required unless build.output is set. oci://HOST/NAME@sha256:DIGEST refers to a component in a registry; a tag in place of the digest is resolved once, when the component is fetched.",
+        "Path of the component, relative to the cluster file's directory. With build.cargo, the name of the file that cargo writes. Required unless build.output or build.language is set. oci://HOST/NAME@sha256:DIGEST refers to a component in a registry; a tag in place of the digest is resolved once, when the component is fetched.",
     ),
-    KeyDoc::optional("service.NAME.build", Kind::Table, "How the build, run and dev commands build the component: with cargo or with a shell command."),
+    KeyDoc::optional("service.NAME.build", Kind::Table, "How the build, run and dev commands build the component: with a language's adapter, with cargo or with a shell command."),
+    KeyDoc::optional(
+        "service.NAME.build.language",
+        Kind::Text,
+        "python, javascript, typescript, go, rust or c. Each build writes that language's adapter to bookshop/ in build.folder, installs the dependencies, and builds service.wasm there.",
+    ),
     KeyDoc::optional(
         "service.NAME.build.cargo",
         Kind::Text,
@@ -390,9 +395,11 @@ const CORE_KEYS: &[KeyDoc] = &[
         "service.NAME.limits.files",
         Kind::Size,
         "64MiB",
-        "Maximum total size of the service's files and stdin. Each host holds one copy in memory, shared by all instances.",
+        "Maximum total size of the service's files, its stdin and the files embedded in its component. Each host holds one copy in memory, shared by all instances.",
     )
     .within("4KiB", "16GiB"),
+    KeyDoc::default("service.NAME.limits.tmp", Kind::Size, "64MiB", "Maximum size of /tmp, which each instance has to itself, in memory. Writes beyond it fail.")
+        .within("4KiB", "4GiB"),
     KeyDoc::default(
         "service.NAME.limits.log-lines-per-second",
         Kind::Count,

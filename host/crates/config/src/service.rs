@@ -246,7 +246,7 @@ impl RawService {
         let build = section.optional_child("build");
         let makes_output = build
             .as_ref()
-            .is_some_and(|it| it.has("command") && !it.has("cargo"));
+            .is_some_and(|it| it.has("language") || it.has("command") && !it.has("cargo"));
         let build = build.and_then(RawBuild::read);
         let limits = section.child("limits");
         let mut service = Self {

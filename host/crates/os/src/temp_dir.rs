@@ -37,6 +37,14 @@ impl TemporaryDirectory {
     pub fn path(&self) -> &Path {
         &self.0
     }
+
+    /// Creates a symbolic link `name` in the directory. Its target outlives the directory.
+    ///
+    /// # Errors
+    /// Returns the OS error.
+    pub fn link(&self, name: &str, target: &Path) -> io::Result<()> {
+        std::os::unix::fs::symlink(std::path::absolute(target)?, self.0.join(name))
+    }
 }
 
 impl Drop for TemporaryDirectory {

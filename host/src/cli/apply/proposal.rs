@@ -74,6 +74,15 @@ impl Proposal {
         })
     }
 
+    /// Refuses components that `dev` built with shortcuts.
+    ///
+    /// # Errors
+    /// There is such a component.
+    pub(crate) fn refuse_dev_builds(&self, os: &Os) -> Result<(), Failure> {
+        let mut files = self.files.values();
+        files.try_for_each(|file| build::refuse_dev_build(file, os.disk.as_ref()))
+    }
+
     /// Proposes an earlier revision with its components, which the hosts still store.
     ///
     /// # Errors

@@ -1,6 +1,7 @@
 //! Builds components with any toolchain, by running a shell command whose output goes to the
 //! terminal.
 
+use crate::cli::build::recipe::DEV_VARIABLE;
 use crate::cli::build::record::{self, Record, Sources};
 use crate::cli::build::{BuildOutcome, Reason, cargo, sources, tools};
 use crate::cli::progress::Progress;
@@ -19,8 +20,11 @@ pub(super) fn reason(disk: &dyn Disk, wasm: &Path, build: &BuildCommand) -> Opti
     let Ok(made) = disk.modified(wasm) else {
         return Some(Reason::Missing);
     };
-    let files = sources::look(disk, &build.watch).files;
+    let files = sources::of(disk, build).files;
     let Some(record) = Record::read(disk, wasm) else {
+        if build.language.is_some() {
+            return Some(Reason::Adapter);
+        }
         // The component was built manually, or by a released version that kept no such record.
         let is_newer = |file: &PathBuf| disk.modified(file).is_ok_and(|changed| changed > made);
         return files
@@ -33,7 +37,7 @@ pub(super) fn reason(disk: &dyn Disk, wasm: &Path, build: &BuildCommand) -> Opti
             });
     };
     if record.command != build.command {
-        return Some(Reason::Command);
+        return Some(build.language.map_or(Reason::Command, |_| Reason::Adapter));
     }
     let sources = Sources::read(disk, &build.folder, &files);
     sources
@@ -50,7 +54,7 @@ pub(super) fn reason(disk: &dyn Disk, wasm: &Path, build: &BuildCommand) -> Opti
 /// found by content.
 pub(super) fn adopt(disk: &dyn Disk, wasm: &Path, build: &BuildCommand) {
     if Record::read(disk, wasm).is_none() {
-        let files = sources::look(disk, &build.watch).files;
+        let files = sources::of(disk, build).files;
         note(
             disk,
             wasm,
@@ -82,7 +86,7 @@ pub(super) enum OutputMode {
 }
 
 /// Runs the command that builds the component `wasm` of `service`. First runs the install command
-/// if tools are missing.
+/// of an adapter, or another install command if tools are missing.
 pub(super) async fn build(
     service: &str,
     build: &BuildCommand,
@@ -118,7 +122,7 @@ async fn attempt(
         Ok(is_well)
     };
     let disk = os.disk.as_ref();
-    let watched = sources::look(disk, &build.watch);
+    let watched = sources::of(disk, build);
     if let Some(path) = watched.missing {
         let path = path.display();
         return Err(Some(format!(
@@ -130,7 +134,11 @@ async fn attempt(
         return Err(Some(why.to_owned()));
     }
     let missing = |command| tools::missing(disk, command, &build.folder).map(tools::remedy);
-    if let (Some(install), Some(remedy)) = (&build.install, missing(&build.command)) {
+    if let (Some(install), Some(_)) = (&build.install, build.language) {
+        if !run(install).await? {
+            return Err(missing(install));
+        }
+    } else if let (Some(install), Some(remedy)) = (&build.install, missing(&build.command)) {
         let tool = remedy.split(';').next().unwrap_or_default();
         progress.say(&format!("{service}: {tool}: running `{install}`"));
         if !run(install).await? {
@@ -142,7 +150,7 @@ async fn attempt(
         prepared.map_err(|error| Some(chain(&error)))?;
     }
     // Read the sources first, so that edits during the build make the component stale again.
-    let files = sources::look(disk, &build.watch).files;
+    let files = sources::of(disk, build).files;
     let sources = Sources::read(disk, &build.folder, &files);
     if let Some(before) = Record::read(disk, wasm) {
         let changed = sources.changed(&before.sources, &build.folder);
@@ -170,7 +178,7 @@ async fn run(
     folder: &Path,
     voice: OutputMode,
 ) -> Result<(bool, String), Option<String>> {
-    let script = format!("exec 1>&2; PATH=\"$PATH:$1\"\n{command}");
+    let script = format!("exec 1>&2; unset {DEV_VARIABLE}; PATH=\"$PATH:$1\"\n{command}");
     // Put this binary on `PATH` so that commands can call it by name.
     let own = process::current_program().ok();
     let own = own

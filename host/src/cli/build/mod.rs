@@ -31,9 +31,10 @@ mod command;
 mod error;
 mod machine_code;
 mod parallel;
+mod recipe;
 mod record;
 mod report;
-mod sources;
+pub(super) mod sources;
 mod staleness;
 mod tools;
 
@@ -41,6 +42,7 @@ mod tools;
 pub(crate) mod tests;
 
 pub(super) use error::BuildError;
+pub(super) use recipe::{Mode, refuse_dev_build};
 pub(super) use report::BuildReport;
 pub(super) use staleness::Reason;
 
@@ -62,7 +64,7 @@ pub(super) struct Arguments {
 pub(super) async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     let config = check::read(&arguments.config, os)?;
     let services = (!arguments.services.is_empty()).then_some(arguments.services.as_slice());
-    let report = build(&config, &target(&config), services, os, &Console::default()).await?;
+    let report = build(&config, services, Mode::Full, os, &Console::default()).await?;
     let style = output::Style::of_stderr();
     for (service, reason) in &report.failed {
         console::line(&format!("{} {service}: {reason}", style.bad("error:")));
@@ -84,8 +86,8 @@ pub(super) async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
 /// # Errors
 /// A component fails to build. Its author is working on it, so running an older build would be
 /// misleading.
-pub(super) async fn prepare(config: &Config, os: &Os) -> Result<(), BuildError> {
-    let report = build(config, &target(config), None, os, &Console::default()).await?;
+pub(super) async fn prepare(config: &Config, mode: Mode, os: &Os) -> Result<(), BuildError> {
+    let report = build(config, None, mode, os, &Console::default()).await?;
     if !report.unbuilt.is_empty() {
         return Err(BuildError::Components(report.unbuilt.join(", ")));
     }
@@ -106,15 +108,7 @@ pub(super) async fn components(config: &Config, os: &Os) -> Result<(), BuildErro
     let services: Vec<&ServiceConfig> = config.own_services().collect();
     let mut report = BuildReport::default();
     let progress = Console::default();
-    wasm(
-        config,
-        &target(config),
-        &services,
-        &mut report,
-        os,
-        &progress,
-    )
-    .await?;
+    wasm(config, &services, Mode::Full, &mut report, os, &progress).await?;
     let failed = report.failed.iter().map(|(service, reason)| {
         console::line(&format!("{service}: {reason}"));
         service
@@ -128,15 +122,20 @@ pub(super) async fn components(config: &Config, os: &Os) -> Result<(), BuildErro
 
 /// Returns the reason why the component of `service` is stale, or `None` if it is up to date or
 /// built externally.
-pub(super) fn staleness(config: &Config, service: &ServiceConfig, os: &Os) -> Option<Reason> {
-    stale_in(config, &target(config), service, os)
-}
-
-fn stale_in(config: &Config, target: &Path, service: &ServiceConfig, os: &Os) -> Option<Reason> {
-    let (disk, wasm) = (os.disk.as_ref(), service.wasm_path(target));
+pub(super) fn staleness(
+    config: &Config,
+    service: &ServiceConfig,
+    mode: Mode,
+    os: &Os,
+) -> Option<Reason> {
+    let (disk, wasm) = (os.disk.as_ref(), service.wasm_path(&target(config)));
     match service.build.as_ref()? {
         Build::Cargo(_) => staleness::reason(disk, &wasm, &config.workspace()),
-        Build::Command(build) => command::reason(disk, &wasm, build),
+        Build::Command(build) => match recipe::complete(service, build, mode, disk) {
+            Ok((build, _)) => command::reason(disk, &wasm, &build),
+            // The next build reports the error.
+            Err(_) => Some(Reason::Adapter),
+        },
     }
 }
 
@@ -146,7 +145,7 @@ pub(super) fn changed(config: &Config, service: &ServiceConfig, os: &Os) -> u64 
     let (disk, wasm) = (os.disk.as_ref(), service.wasm_path(&target(config)));
     fingerprint(&match &service.build {
         Some(Build::Cargo(_)) => staleness::files(disk, &wasm, &config.workspace()),
-        Some(Build::Command(build)) => sources::look(disk, &build.watch).files,
+        Some(Build::Command(build)) => sources::of(disk, build).files,
         None => vec![wasm],
     })
 }
@@ -173,16 +172,16 @@ pub(super) fn target(config: &Config) -> PathBuf {
     config.cargo_target(process::variable("CARGO_TARGET_DIR"))
 }
 
-/// Builds the stale components of `services` (all by default) into cargo's `target` directory, then
-/// compiles those without machine code. One failure does not stop the other builds, and the report
+/// Builds the stale components of `services` (all by default), then compiles those without
+/// machine code. One failure does not stop the other builds, and the report
 /// lists every failure.
 ///
 /// # Errors
 /// Nothing could be built at all.
 pub(super) async fn build(
     config: &Config,
-    target: &Path,
     services: Option<&[String]>,
+    mode: Mode,
     os: &Os,
     progress: &dyn Progress,
 ) -> Result<BuildReport, BuildError> {
@@ -194,8 +193,8 @@ pub(super) async fn build(
         services: chosen.len(),
         ..BuildReport::default()
     };
-    wasm(config, target, &chosen, &mut report, os, progress).await?;
-    machine_code(config, target, &chosen, &mut report, os, progress).await?;
+    wasm(config, &chosen, mode, &mut report, os, progress).await?;
+    machine_code(config, &target(config), &chosen, &mut report, os, progress).await?;
     report.took = os.clock.monotonic().saturating_sub(started);
     Ok(report)
 }
@@ -236,21 +235,33 @@ enum BuildOutcome {
 
 async fn wasm(
     config: &Config,
-    target: &Path,
     services: &[&ServiceConfig],
+    mode: Mode,
     report: &mut BuildReport,
     os: &Os,
     progress: &dyn Progress,
 ) -> Result<(), BuildError> {
     let (disk, workspace) = (os.disk.as_ref(), config.workspace());
-    let mut stale: Vec<(&ServiceConfig, &Build, Reason)> = Vec::new();
+    let target = &target(config);
+    let mut stale: Vec<(&ServiceConfig, Build, Reason)> = Vec::new();
     for &service in services {
         let wasm = service.wasm_path(target);
-        match (&service.build, stale_in(config, target, service, os)) {
-            (Some(build), Some(reason)) => stale.push((service, build, reason)),
-            (Some(Build::Cargo(_)), None) => staleness::adopt(disk, &wasm, &workspace),
-            (Some(Build::Command(build)), None) => command::adopt(disk, &wasm, build),
-            (None, _) => {}
+        match &service.build {
+            Some(build @ Build::Cargo(_)) => match staleness::reason(disk, &wasm, &workspace) {
+                Some(reason) => stale.push((service, build.clone(), reason)),
+                None => staleness::adopt(disk, &wasm, &workspace),
+            },
+            Some(Build::Command(build)) => match recipe::prepare(service, build, mode, disk) {
+                Ok(build) => match command::reason(disk, &wasm, &build) {
+                    Some(reason) => stale.push((service, Build::Command(build), reason)),
+                    None => command::adopt(disk, &wasm, &build),
+                },
+                Err(why) => {
+                    progress.say(&format!("{}: {why}", service.name));
+                    report.unbuilt.push(service.name.to_string());
+                }
+            },
+            None => {}
         }
     }
     if stale.is_empty() {
@@ -272,10 +283,10 @@ async fn wasm(
     }
     let mut commands = parallel::build(target, &stale, os, progress).await;
     // Two services may run the same package.
-    let mut packages: BTreeMap<&str, bool> = BTreeMap::new();
+    let mut packages: BTreeMap<String, bool> = BTreeMap::new();
     for (service, build, reason) in stale {
         let (wasm, name) = (service.wasm_path(target), service.name.to_string());
-        let made = match build {
+        let made = match &build {
             Build::Command(_) => commands.remove(&name).expect("every command has run"),
             Build::Cargo(package) => {
                 let now = UNIX_EPOCH + os.clock.wall();
@@ -291,7 +302,7 @@ async fn wasm(
                     Some(is_built) => *is_built,
                     None => cargo::build(&workspace, target, package).await?,
                 };
-                packages.insert(package, is_built);
+                packages.insert(package.clone(), is_built);
                 match is_built {
                     true => cargo::made(os, &wasm, &workspace, target, package, started),
                     false => BuildOutcome::Refused,

@@ -15,11 +15,11 @@ use std::task::Poll;
 /// install something first or use a single core.
 pub(super) async fn build(
     target: &Path,
-    stale: &[(&ServiceConfig, &Build, Reason)],
+    stale: &[(&ServiceConfig, Build, Reason)],
     os: &Os,
     progress: &dyn Progress,
 ) -> BTreeMap<String, BuildOutcome> {
-    let command = |(service, build, _): &(&ServiceConfig, &Build, Reason)| match build {
+    let command = |(service, build, _): &(&ServiceConfig, Build, Reason)| match build {
         Build::Command(build) => Some((
             service.name.to_string(),
             service.wasm_path(target),

@@ -1,5 +1,6 @@
 //! Finds a component's source files, or the files that a service reads.
 
+use bookshop_config::{ADAPTER_FOLDER, BuildCommand};
 use bookshop_os::Disk;
 use bookshop_os::disk::Entry;
 use std::path::{Path, PathBuf};
@@ -14,7 +15,7 @@ const WRITTEN: [&str; 3] = ["node_modules", "target", "__pycache__"];
 
 /// The current sources of a component.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct SourceFiles {
+pub(crate) struct SourceFiles {
     /// The files.
     pub files: Vec<PathBuf>,
     /// A path listed in the cluster file that does not exist.
@@ -23,14 +24,21 @@ pub(super) struct SourceFiles {
     pub is_cut_off: bool,
 }
 
+/// Finds the sources of a build. The adapter is not among them, because the build writes it.
+pub(super) fn of(disk: &dyn Disk, build: &BuildCommand) -> SourceFiles {
+    let adapter = build.language.map(|_| build.folder.join(ADAPTER_FOLDER));
+    let wanted = |path: &Path| is_source(path) && Some(path) != adapter.as_deref();
+    find(disk, &build.watch, FILES_MAX, wanted)
+}
+
 /// Finds the sources in `watch`, recursing into directories.
-pub(super) fn look(disk: &dyn Disk, watch: &[PathBuf]) -> SourceFiles {
+pub(crate) fn look(disk: &dyn Disk, watch: &[PathBuf]) -> SourceFiles {
     find(disk, watch, FILES_MAX, is_source)
 }
 
 /// Finds up to `files_max` files in `watch`. Within directories, only paths that satisfy `wanted`
 /// are included.
-pub(super) fn find(
+pub(crate) fn find(
     disk: &dyn Disk,
     watch: &[PathBuf],
     files_max: usize,
@@ -66,7 +74,7 @@ pub(super) fn find(
 }
 
 /// Returns whether the name looks like that of a hand-written file.
-fn is_source(path: &Path) -> bool {
+pub(crate) fn is_source(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let is_component = path
         .extension()

@@ -25,6 +25,8 @@ pub(crate) enum Reason {
     Changed(PathBuf),
     /// It was built by a different command than the one in the cluster file.
     Command,
+    /// It was built with another adapter, or in the other mode.
+    Adapter,
 }
 
 impl fmt::Display for Reason {
@@ -36,6 +38,7 @@ impl fmt::Display for Reason {
             Self::Removed(path) => write!(formatter, "{} was removed", short(path)),
             Self::Changed(path) => write!(formatter, "{} changed", short(path)),
             Self::Command => formatter.write_str("build.command changed"),
+            Self::Adapter => formatter.write_str("the adapter or the build mode changed"),
         }
     }
 }

@@ -46,6 +46,7 @@ async fn check_command(name: &str, command: &str, install: Option<&str>, expecte
         command: command.to_owned(),
         install: install.map(str::to_owned),
         watch: vec![folder.join("a.txt")],
+        language: None,
         folder: folder.clone(),
     };
     let wasm = folder.join("a.wasm");
@@ -102,6 +103,7 @@ async fn contents_decide_what_is_stale() {
         command: "cat src/* > a.wasm".to_owned(),
         install: None,
         watch: vec![folder.join("src")],
+        language: None,
         folder: folder.clone(),
     };
     let rebuilt = async |expected: Option<Reason>| {

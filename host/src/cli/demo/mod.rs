@@ -110,13 +110,8 @@ async fn launch(
         folder.display()
     ));
     let options = launcher::Options {
-        config: file,
-        host: None,
-        data: None,
-        restart: true,
-        supervised: false,
         greeting: Some(greeting),
-        os: os.clone(),
+        ..launcher::Options::new(file, os.clone())
     };
     launcher::run(options).await.map_err(run::failure)
 }

@@ -131,6 +131,7 @@ pub(super) async fn run(options: &Options, config: Arc<Config>) -> Result<(), Ru
         tokio::select! {
             biased;
             () = signals.next() => break,
+            () = options.stop.notified() => break,
             () = &mut patience, if is_patient => is_patient = false,
             report = reports.recv() => match report {
                 Some((name, SupervisorEvent::State { state, pid })) => cluster.changed(&name, state, pid).await,

@@ -72,19 +72,20 @@ impl Application {
         }
     }
 
-    /// Returns the cluster file's text with `section` appended and everything else unchanged.
+    /// Returns the cluster file's text with `section` appended and everything else unchanged, and
+    /// its parsed form.
     ///
     /// # Errors
     /// The resulting file would be invalid.
-    pub(super) fn with(&self, section: &str) -> Result<String, Failure> {
+    pub(super) fn with(&self, section: &str) -> Result<(String, Config), Failure> {
         let text = appended(&self.text, section);
         let checked = Config::parse(&self.config.path, &text);
-        checked.map_err(|error| {
+        let config = checked.map_err(|error| {
             Failure::usage(format!(
                 "cannot add the service to the cluster file; nothing was written\n{error}"
             ))
         })?;
-        Ok(text)
+        Ok((text, config))
     }
 }
 

@@ -2,17 +2,19 @@
 //! several languages.
 //!
 //! Everything is validated before anything is written. The only existing file that changes is the
-//! cluster file, which gains one section.
+//! cluster file, which gains the service's sections.
 
+use crate::cli::adapter::Adapter;
 use crate::cli::failure::Failure;
 use crate::cli::output;
 use crate::cli::wit::packages;
 use application::{Application, FILE};
-use bookshop_config::{InterfaceName, ServiceName};
+use bookshop_config::{ADAPTER_FOLDER, Build, Config, InterfaceName, ServiceName};
 use bookshop_os::{Disk, Os, console};
 use clap::{Args, ValueEnum};
-use language::Language;
-use service::{ImportedInterface, Interface, Plan, ServiceExports, find};
+use language::{Engine, Framework, Language, argument};
+use service::{ImportedInterface, Interface, Plan, ServiceExports, Template, find};
+use settings::Settings;
 use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
 
@@ -20,6 +22,7 @@ mod application;
 mod language;
 mod names;
 mod service;
+mod settings;
 
 #[cfg(test)]
 mod tests;
@@ -44,6 +47,18 @@ pub(super) struct Arguments {
     /// Language of the service; defaults to Rust
     #[arg(long, value_name = "LANGUAGE")]
     lang: Option<Language>,
+    /// Create a complete application with this framework: a to-do list with a page, a JSON API, a
+    /// store and a test
+    #[arg(long, value_name = "NAME", ignore_case = true, conflicts_with_all = ["export", "engine"])]
+    framework: Option<Framework>,
+    /// JavaScript engine of an HTTP service; defaults to starlingmonkey
+    #[arg(
+        long,
+        value_name = "NAME",
+        ignore_case = true,
+        conflicts_with = "export"
+    )]
+    engine: Option<Engine>,
     /// Create a service that handles HTTP requests (the default)
     #[arg(long, conflicts_with = "export")]
     http: bool,
@@ -53,7 +68,7 @@ pub(super) struct Arguments {
     /// Add the service to this cluster file; defaults to that of the enclosing application
     #[arg(long, value_name = "FILE")]
     into: Option<PathBuf>,
-    /// Import this interface from another service or the platform
+    /// Import this interface from another service or the platform, and add the settings that it needs
     #[arg(long, value_name = "INTERFACE")]
     import: Vec<String>,
 }
@@ -77,44 +92,62 @@ pub(super) fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
         Some(file) => Some(Application::read(&absolute(file)?, disk)?),
         None => Application::around(&folder, disk)?,
     };
-    let (language, answers_http) = choose(arguments)?;
+    let template = template(arguments, disk)?;
     let made = match &application {
-        Some(application) => add(
-            application,
-            &folder,
-            name,
-            language,
-            answers_http,
-            arguments,
-            disk,
-        )?,
-        None => make(&folder, name, language, answers_http, arguments, disk)?,
+        Some(application) => add(application, &folder, name, template, arguments, disk)?,
+        None => make(&folder, name, template, arguments, disk)?,
     };
     output::line(&made)?;
     Ok(())
 }
 
-/// Returns the language and whether the service handles HTTP. Uses the arguments, then an
-/// interactive prompt, then the defaults: Rust and HTTP.
-fn choose(arguments: &Arguments) -> Result<(Language, bool), Failure> {
-    let Arguments {
-        lang, http, export, ..
-    } = arguments;
-    let is_asked = lang.is_none() && !http && export.is_none() && console::is_answered();
-    if !is_asked {
-        return Ok((lang.unwrap_or(Language::Rust), export.is_none()));
+/// Returns the template that the arguments select.
+fn template(arguments: &Arguments, disk: &dyn Disk) -> Result<Template, Failure> {
+    let language = language(arguments)?;
+    if arguments.engine.is_some()
+        && !matches!(language, Language::Javascript | Language::Typescript)
+    {
+        return Err(Failure::usage(
+            "--engine needs --lang javascript or --lang typescript",
+        ));
     }
-    let known: Vec<String> = Language::value_variants()
-        .iter()
-        .filter_map(|language| Some(language.to_possible_value()?.get_name().to_owned()))
-        .collect();
+    let kind = match (arguments.framework, arguments.engine, &arguments.export) {
+        (Some(framework), _, _) => argument(&framework),
+        (_, Some(Engine::Quickjs), _) => "quickjs".to_owned(),
+        (_, _, Some(_)) => "export".to_owned(),
+        (_, _, None) => "http".to_owned(),
+    };
+    let template = Template {
+        language,
+        kind,
+        is_framework: arguments.framework.is_some(),
+    };
+    match template.files(disk).is_empty() {
+        true => Err(Failure::usage(format!(
+            "there is no {} template in {}; remove --lang",
+            template.kind,
+            language.title()
+        ))),
+        false => Ok(template),
+    }
+}
+
+/// Returns the language from the arguments, or else from an interactive prompt, or else Rust.
+fn language(arguments: &Arguments) -> Result<Language, Failure> {
+    let given = arguments
+        .lang
+        .or(arguments.framework.map(Framework::language));
+    if given.is_some() || arguments.http || arguments.export.is_some() || !console::is_answered() {
+        return Ok(given.unwrap_or(Language::Rust));
+    }
+    let known: Vec<String> = Language::value_variants().iter().map(argument).collect();
     loop {
         let answer = console::ask(&format!("Which language? {} [rust]", known.join(", ")));
         let answer = answer.map_err(|error| Failure::operation(&error))?;
         match answer.trim() {
-            "" => return Ok((Language::Rust, true)),
+            "" => return Ok(Language::Rust),
             text => match Language::from_str(text, true) {
-                Ok(language) => return Ok((language, true)),
+                Ok(language) => return Ok(language),
                 Err(_) => console::line(&format!("unknown language {text}")),
             },
         }
@@ -125,14 +158,14 @@ fn choose(arguments: &Arguments) -> Result<(Language, bool), Failure> {
 fn make(
     root: &Path,
     name: ServiceName,
-    language: Language,
-    answers_http: bool,
+    template: Template,
     arguments: &Arguments,
     disk: &dyn Disk,
 ) -> Result<String, Failure> {
-    let offers = match answers_http {
-        true => ServiceExports::Http("/".to_owned()),
-        false => {
+    let language = template.language;
+    let offers = match arguments.export {
+        None => ServiceExports::Http("/".to_owned()),
+        Some(_) => {
             let interface = exported(arguments, name.as_str(), FIRST, language)?;
             refuse_known(&interface, None, disk)?;
             ServiceExports::Functions(interface)
@@ -146,39 +179,40 @@ fn make(
         name: service
             .parse()
             .map_err(|error| Failure::usage(format!("{error}")))?,
-        language,
+        template,
         offers,
         imports: imported(arguments, None, disk)?,
     };
+    let settings = plan.settings(&[]);
     let cluster = CLUSTER.replace("{{name}}", name.as_str());
-    let cluster = format!("{cluster}\n{}", plan.section(&format!("../{service}")));
-    let config = bookshop_config::Config::parse(Path::new(FILE), &cluster)?;
+    let cluster = format!(
+        "{cluster}\n{}",
+        plan.section(&format!("../{service}"), &settings)
+    );
+    let config = Config::parse(Path::new(FILE), &cluster)?;
     let host = config.hosts.first().expect("the template has a host");
     let example = plan.example(host.http);
     let readme = README
         .replace("{{name}}", name.as_str())
         .replace("{{try}}", &format!("{example:<39} # from another terminal"))
-        .replace("{{lang}}", &language.argument())
-        .replace("{{test}}", language.recipe().test)
+        .replace("{{lang}}", &argument(&language))
+        .replace("{{test}}", plan.recipe().test)
         .replace("{{service}}", &service);
-    let title = language.title();
-    let mut files: BTreeMap<PathBuf, String> = plan
-        .files()
-        .map_err(Failure::failed)?
-        .into_iter()
-        .map(|(path, text)| (root.join(&service).join(path), text))
-        .collect();
-    files.insert(root.join(FILE), cluster);
-    files.insert(root.join("README.md"), readme);
-    files.insert(root.join(".gitignore"), IGNORED.to_owned());
-    write(&files, disk)?;
+    let around = BTreeMap::from([
+        (root.join(FILE), cluster),
+        (root.join("README.md"), readme),
+        (root.join(".gitignore"), IGNORED.to_owned()),
+    ]);
+    write_service(plan, &config, &root.join(&service), around, disk)?;
     let folder = arguments.folder.display();
     let go = match arguments.folder == Path::new(".") {
         true => String::new(),
         false => format!("  cd {folder}\n"),
     };
     Ok(format!(
-        "created {name} with the service {service} in {title}\n{go}  bookshop-host dev\n  {example}    # from another terminal"
+        "created {name} with the service {service} in {}\n{go}  bookshop-host dev\n  {example}    # from another terminal{}",
+        language.title(),
+        notes(&settings)
     ))
 }
 
@@ -187,34 +221,29 @@ fn add(
     application: &Application,
     folder: &Path,
     name: ServiceName,
-    language: Language,
-    answers_http: bool,
+    template: Template,
     arguments: &Arguments,
     disk: &dyn Disk,
 ) -> Result<String, Failure> {
-    let config = &application.config;
+    let (config, language) = (&application.config, template.language);
     let file = config.path.display();
     if config.service(name.as_str()).is_some() {
         return Err(Failure::usage(format!(
             "{file} already has a service {name}; choose another name"
         )));
     }
-    let offers = match answers_http {
-        true => ServiceExports::Http(application.free_path(name.as_str())),
-        false => {
-            let interface = exported(
-                arguments,
-                config.cluster.name.as_str(),
-                name.as_str(),
-                language,
-            )?;
+    let offers = match arguments.export {
+        None => ServiceExports::Http(application.free_path(name.as_str())),
+        Some(_) => {
+            let cluster = config.cluster.name.as_str();
+            let interface = exported(arguments, cluster, name.as_str(), language)?;
             refuse_known(&interface, Some(application), disk)?;
             ServiceExports::Functions(interface)
         }
     };
     let plan = Plan {
-        name: name.clone(),
-        language,
+        name,
+        template,
         offers,
         imports: imported(arguments, Some(application), disk)?,
     };
@@ -224,25 +253,53 @@ fn add(
             "the service's directory must be inside the application's directory {root}"
         ))
     })?;
-    let text = application.with(&plan.section(&format!("../{}", inside.display())))?;
-    let example = config
-        .hosts
-        .first()
-        .map(|host| plan.example(host.http))
-        .unwrap_or_default();
-    let files = plan.files().map_err(Failure::failed)?;
-    let files = files
-        .into_iter()
-        .map(|(path, text)| (folder.join(path), text))
-        .collect();
-    write(&files, disk)?;
+    let hosts: Vec<String> = config.hosts.iter().map(|it| it.name.to_string()).collect();
+    let settings = plan.settings(&hosts);
+    let section = plan.section(&format!("../{}", inside.display()), &settings);
+    let (text, extended) = application.with(&section)?;
+    let example = config.hosts.first().map(|host| plan.example(host.http));
+    write_service(plan, &extended, folder, BTreeMap::new(), disk)?;
     let written = disk.write_atomic(&config.path, text.as_bytes());
     written.map_err(|error| Failure::failed(format!("cannot write {file}: {error}")))?;
     Ok(format!(
-        "created {} in {}, and added it to {file}\n  {example}    # once `bookshop-host dev` or `run` has built it",
+        "created {} in {}, and added it to {file}\n  {}    # once `bookshop-host dev` or `run` has built it{}",
         arguments.folder.display(),
-        language.title()
+        language.title(),
+        example.unwrap_or_default(),
+        notes(&settings)
     ))
+}
+
+fn notes(settings: &Settings) -> String {
+    let line = |note| format!("\nnote: {note}");
+    settings.notes.iter().map(line).collect()
+}
+
+/// Writes the service into `folder`, along with `files`. `config` already has its section.
+fn write_service(
+    plan: Plan,
+    config: &Config,
+    folder: &Path,
+    mut files: BTreeMap<PathBuf, String>,
+    disk: &dyn Disk,
+) -> Result<(), Failure> {
+    let service = config.service(plan.name.as_str());
+    let service = service.expect("the file has the service's section");
+    let own = plan.files(disk).map_err(Failure::failed)?;
+    files.extend(
+        own.into_iter()
+            .map(|(path, text)| (folder.join(path), text)),
+    );
+    write(&files, disk)?;
+    let Some(Build::Command(build)) = &service.build else {
+        return Ok(());
+    };
+    // Editors and unit tests need the library before the first build.
+    let adapter = |language| Adapter::new(service, language, folder, disk)?.write(disk);
+    build
+        .language
+        .map_or(Ok(()), adapter)
+        .map_err(Failure::failed)
 }
 
 /// Returns the interface to export, completing a partial name from the application and service
@@ -353,7 +410,9 @@ fn wit_folders(root: &Path, disk: &dyn Disk) -> Vec<PathBuf> {
         } else if depth < WIT_DEPTH_MAX {
             let is_source = |path: &PathBuf| {
                 let name = path.file_name().unwrap_or_default().to_string_lossy();
+                let is_adapter = depth > 0 && name == ADAPTER_FOLDER;
                 !name.starts_with('.')
+                    && !is_adapter
                     && !matches!(name.as_ref(), "node_modules" | "target" | "deps" | "data")
             };
             left.extend(

@@ -2,7 +2,7 @@
 
 use super::language::Language;
 use super::service::Interface;
-use wit_parser::Resolve;
+use crate::cli::wit::packages::is_identifier;
 
 const RUST: &str = "abstract as async await become box break const continue crate do dyn else enum extern false final fn for gen if impl in let loop \
     macro match mod move mut override priv pub ref return self static struct super trait true try type typeof unsafe unsized use virtual where while yield";
@@ -12,29 +12,6 @@ const JAVASCRIPT: &str = "arguments await break case catch class const continue 
     throw true try typeof var void while with yield";
 /// The template has a class with the capitalized name.
 const PYTHON: &str = "false none true";
-
-/// Escapes a name or `namespace:package/interface@version` for WIT source, putting `%` before each
-/// keyword.
-pub(crate) fn in_wit(id: &str) -> String {
-    let (path, version) = id.split_at(id.find('@').unwrap_or(id.len()));
-    let separators = [':', '/'];
-    let escape = |part: &str| {
-        let mark = if is_identifier(part.trim_end_matches(separators)) {
-            ""
-        } else {
-            "%"
-        };
-        format!("{mark}{part}")
-    };
-    let parts = path.split_inclusive(separators).map(escape);
-    parts.collect::<String>() + version
-}
-
-/// Uses the WIT parser, because new versions add keywords.
-fn is_identifier(name: &str) -> bool {
-    let text = format!("package a:b; interface {name} {{}}");
-    Resolve::default().push_str("name.wit", &text).is_ok()
-}
 
 /// Refuses an interface for which the template of `language` would not compile.
 ///

@@ -1,32 +1,48 @@
 //! A service to generate: its files, its cluster file section and an example command.
 
-use crate::cli::new::language::{Language, Recipe};
-use crate::cli::new::names::in_wit;
-use crate::cli::wit::packages::{Form, Worlds, files};
+use crate::cli::adapter;
+use crate::cli::new::language::{Language, Recipe, argument};
+use crate::cli::new::settings::Settings;
+use crate::cli::templates::{self, Files};
+use crate::cli::wit::packages::{Form, Worlds, built_in, files, in_wit};
 use bookshop_config::ServiceName;
-use std::collections::BTreeMap;
+use bookshop_os::Disk;
 use std::fmt;
 use std::net::SocketAddr;
 use wit_parser::{InterfaceId, Resolve};
 
 /// The `.gitignore` of every service.
 const IGNORED: &str = include_str!("../../../templates/gitignore");
-/// The interface that an HTTP service exports.
-const HANDLER: &str = "wasi:http/incoming-handler@0.2.12";
-
-/// See [`import_in_rust`].
-const BINDINGS: &str = include_str!("../../../templates/rust/bindings.rs");
+/// Every framework application keeps its data in a store.
+const STORE: &str = "wasi:keyvalue/store";
 
 /// A service to generate.
 pub(super) struct Plan {
     /// The service name.
     pub name: ServiceName,
-    /// The implementation language.
-    pub language: Language,
+    /// The template that the user chose.
+    pub template: Template,
     /// The service's exports.
     pub offers: ServiceExports,
     /// The service's imports.
     pub imports: Vec<ImportedInterface>,
+}
+
+/// One directory of `host/templates/LANGUAGE`.
+pub(super) struct Template {
+    /// The implementation language.
+    pub language: Language,
+    /// `http`, `export`, `quickjs`, or the name of a framework.
+    pub kind: String,
+    /// Whether it is a framework's to-do application.
+    pub is_framework: bool,
+}
+
+impl Template {
+    /// Returns the unfilled files, or none if the language has no such template.
+    pub(super) fn files(&self, disk: &dyn Disk) -> Files {
+        templates::files(&format!("{}/{}", argument(&self.language), self.kind), disk)
+    }
 }
 
 /// The exports of a service.
@@ -77,66 +93,61 @@ impl ImportedInterface {
 }
 
 impl Plan {
-    /// Returns the service's files, keyed by path relative to its directory.
+    /// Returns how the service is built and tested.
+    pub(super) fn recipe(&self) -> Recipe {
+        self.template.language.recipe(self.path().is_some())
+    }
+
+    fn path(&self) -> Option<&str> {
+        match &self.offers {
+            ServiceExports::Http(path) => Some(path),
+            ServiceExports::Functions(_) => None,
+        }
+    }
+
+    /// Returns the HTTP path without a trailing slash.
+    fn base(&self) -> &str {
+        self.path().unwrap_or_default().trim_end_matches('/')
+    }
+
+    /// Returns the service's files other than its adapter, keyed by path relative to its directory.
     ///
     /// # Errors
     /// Returns a message if an imported package cannot be written.
-    pub(super) fn files(self) -> Result<BTreeMap<String, String>, String> {
-        let written = match &self.offers {
-            ServiceExports::Http(_) => self.language.http(),
-            ServiceExports::Functions(_) => self.language.functions(),
-        };
-        let mut made: BTreeMap<String, String> = written
-            .iter()
-            .map(|(path, text)| ((*path).to_owned(), self.fill(text)))
-            .collect();
-        if self.language == Language::Rust
-            && matches!(self.offers, ServiceExports::Http(_))
-            && !self.imports.is_empty()
-        {
-            import_in_rust(&mut made);
-        }
-        made.insert(".gitignore".to_owned(), IGNORED.to_owned());
-        if let Some(world) = self.world() {
-            made.insert("wit/world.wit".to_owned(), world);
-        }
-        let mut used = self.imports;
-        if matches!(self.offers, ServiceExports::Http(_)) && self.language != Language::Rust {
-            used.push(
-                find(crate::cli::wit::packages::built_in(), HANDLER)
-                    .expect("the HTTP handler interface is built in"),
-            );
-        }
-        for ImportedInterface { resolve, interface } in used {
-            let package = resolve.interfaces[interface]
-                .package
-                .expect("the interface belongs to a package");
-            for (name, text) in files(resolve, &[package], Form::Sync, Worlds::Dropped)? {
+    pub(super) fn files(mut self, disk: &dyn Disk) -> Result<Files, String> {
+        let mut made = self.template.files(disk);
+        made.values_mut().for_each(|text| *text = self.fill(text));
+        made.entry(".gitignore".to_owned())
+            .or_insert_with(|| IGNORED.to_owned());
+        let has_adapter = self.recipe().build.is_none();
+        self.imports
+            .retain(|it| !(has_adapter && adapter::provides(&it.name())));
+        made.extend(
+            self.world()
+                .map(|world| ("wit/world.wit".to_owned(), world)),
+        );
+        for import in self.imports {
+            // The adapter has current copies of the built-in packages.
+            if has_adapter && find(built_in(), &import.name()).is_some() {
+                continue;
+            }
+            let package = import.resolve.interfaces[import.interface].package;
+            let package = package.expect("the interface belongs to a package");
+            for (name, text) in files(import.resolve, &[package], Form::Sync, Worlds::Dropped)? {
                 made.insert(format!("wit/deps/{name}"), text);
             }
         }
         Ok(made)
     }
 
-    /// Returns the service's WIT world. A Rust HTTP service without imports needs none, because its
-    /// HTTP crate includes one.
+    /// Returns the service's WIT world, unless the adapter's world is enough.
     fn world(&self) -> Option<String> {
         let (head, export) = match &self.offers {
-            ServiceExports::Http(_)
-                if self.language == Language::Rust && self.imports.is_empty() =>
-            {
-                return None;
-            }
-            ServiceExports::Http(_) => {
-                let export = match self.language {
-                    Language::Rust => String::new(),
-                    _ => format!("  export {HANDLER};\n"),
-                };
-                (
-                    format!("package service:{};\n", in_wit(self.name.as_str())),
-                    export,
-                )
-            }
+            ServiceExports::Http(_) if self.imports.is_empty() => return None,
+            ServiceExports::Http(_) => (
+                format!("package service:{};\n", in_wit(self.name.as_str())),
+                String::new(),
+            ),
             ServiceExports::Functions(Interface {
                 package,
                 name,
@@ -161,53 +172,55 @@ impl Plan {
         ))
     }
 
-    /// Returns the service's cluster file section. `folder` is its directory, relative to that
+    /// Returns the settings that the service's imports need in a cluster of these hosts.
+    pub(super) fn settings(&self, hosts: &[String]) -> Settings {
+        let mut imports: Vec<String> = self.imports.iter().map(ImportedInterface::name).collect();
+        imports.extend(self.template.is_framework.then(|| STORE.to_owned()));
+        Settings::of(&self.name, &imports, self.path().is_some(), hosts)
+    }
+
+    /// Returns the service's cluster file sections. `folder` is its directory, relative to that
     /// file.
-    pub(super) fn section(&self, folder: &str) -> String {
-        let Recipe {
-            command,
-            output,
-            install,
-            watch,
-            is_pooled,
-            ..
-        } = self.language.recipe();
+    pub(super) fn section(&self, folder: &str, settings: &Settings) -> String {
+        let recipe = self.recipe();
         let mut lines = vec![format!("[service.{}]", self.name)];
-        if let ServiceExports::Http(path) = &self.offers {
-            lines.push(format!("http = {{ path = {path:?} }}"));
-        }
-        if is_pooled {
+        lines.extend(
+            self.path()
+                .map(|path| format!("http = {{ path = {path:?} }}")),
+        );
+        if recipe.is_pooled {
             lines.push("instance = \"pooled\"                  # reuses instances, so the interpreter does not start on every call".to_owned());
         }
+        if self.template.is_framework && !self.base().is_empty() {
+            lines.push(format!("env = {{ BASE_PATH = {:?} }}", self.base()));
+        }
+        lines.extend(settings.lines.iter().cloned());
         lines.push(format!("\n[service.{}.build]", self.name));
         lines.push(format!("folder = {folder:?}"));
-        lines.push(format!("command = {command:?}"));
-        lines.push(format!("output = {output:?}"));
-        lines.extend(install.map(|install| format!("install = {install:?}")));
-        if !watch.is_empty() {
-            lines.push(format!("watch = {watch:?}"));
-        }
-        self.fill(&lines.join("\n")) + "\n"
+        let language = || format!("language = {:?}", argument(&self.template.language));
+        lines.push(recipe.build.map_or_else(language, |build| self.fill(build)));
+        format!("{}\n{}", lines.join("\n"), settings.store)
     }
 
     /// Returns an example command for a host with this HTTP address.
     pub(super) fn example(&self, http: SocketAddr) -> String {
-        match &self.offers {
-            ServiceExports::Http(path) => {
-                let path = path.trim_end_matches('/');
-                format!("curl localhost:{}{path}/Ann", http.port())
-            }
-            ServiceExports::Functions(_) => {
-                format!("bookshop-host call {}.greet '\"Ann\"'", self.name)
-            }
+        let page = if self.template.is_framework {
+            "todos"
+        } else {
+            "Ann"
+        };
+        match self.path() {
+            Some(_) => format!("curl localhost:{}{}/{page}", http.port(), self.base()),
+            None => format!("bookshop-host call {}.greet '\"Ann\"'", self.name),
         }
     }
 
     /// Fills this service's names into a template.
-    pub(super) fn fill(&self, text: &str) -> String {
+    fn fill(&self, text: &str) -> String {
         let name = self.name.as_str();
         let mut text = text
             .replace("{{name}}", name)
+            .replace("{{base}}", self.base())
             .replace("{{snake}}", &snake(name));
         if let ServiceExports::Functions(interface) = &self.offers {
             let camel = camel(&interface.name);
@@ -225,26 +238,6 @@ impl Plan {
         }
         text
     }
-}
-
-/// Adds separate bindings for imports, because the HTTP crate for Rust services does not cover
-/// other interfaces. Tests can link against these bindings.
-fn import_in_rust(files: &mut BTreeMap<String, String>) {
-    let mut edit = |file: &str, before: &str, added: &str| {
-        let text = files.get_mut(file).expect("the template has this file");
-        *text = text.replacen(before, &format!("{added}{before}"), 1);
-    };
-    edit(
-        "Cargo.toml",
-        "[profile.release]",
-        "[dependencies]\nwit-bindgen = \"0.64\"\n\n",
-    );
-    edit(
-        "src/lib.rs",
-        "#[cfg(target_family = \"wasm\")]",
-        "mod bindings;\n",
-    );
-    files.insert("src/bindings.rs".to_owned(), BINDINGS.to_owned());
 }
 
 /// Finds an interface by its full name, such as `wasi:http/types@0.2.12`, with or without the

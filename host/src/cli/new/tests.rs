@@ -55,21 +55,19 @@ fn files(root: &Path) -> Vec<String> {
 fn an_application_begins_with_one_service() {
     let root = folder("new-application");
     new(&root, "shop --lang python").expect("made");
+    let (adapter, own): (Vec<String>, Vec<String>) = files(&root.join("shop"))
+        .into_iter()
+        .partition(|file| file.starts_with("hello/bookshop/"));
+    assert!(adapter.contains(&"hello/bookshop/build.py".to_owned()));
     expect![[r#"
         .gitignore
         README.md
         config/cluster.toml
         hello/.gitignore
-        hello/app.py
-        hello/live.py
         hello/requirements.txt
         hello/service.py
-        hello/test_service.py
-        hello/wit/deps/wasi-clocks-0.2.12.wit
-        hello/wit/deps/wasi-http-0.2.12.wit
-        hello/wit/deps/wasi-io-0.2.12.wit
-        hello/wit/world.wit"#]]
-    .assert_eq(&files(&root.join("shop")).join("\n"));
+        hello/test_service.py"#]]
+    .assert_eq(&own.join("\n"));
     let cluster = text(&root.join("shop/config/cluster.toml"));
     let section = cluster
         .split_once("[service.")
@@ -82,20 +80,9 @@ fn an_application_begins_with_one_service() {
 
         [service.hello.build]
         folder = "../hello"
-        command = ".venv/bin/python live.py hello.wasm || .venv/bin/componentize-py --wit-path wit --world service componentize app --output hello.wasm"
-        output = "hello.wasm"
-        install = "python3 -m venv .venv && .venv/bin/pip install --quiet --requirement requirements.txt"
+        language = "python"
     "#]]
     .assert_eq(section);
-    expect![[r#"
-        package service:hello;
-
-        /// The imports and exports of this service.
-        world service {
-          export wasi:http/incoming-handler@0.2.12;
-        }
-    "#]]
-    .assert_eq(&text(&root.join("shop/hello/wit/world.wit")));
 }
 
 #[test]
@@ -138,8 +125,6 @@ fn services_are_added_and_call_each_other() {
         /// The imports and exports of this service.
         world service {
           import shop:greeter/greeter@0.1.0;
-          import wasi:config/store@0.2.0-rc.1;
-          export wasi:http/incoming-handler@0.2.12;
         }
     "#]]
     .assert_eq(&text(&shop.join("front/page/wit/world.wit")));
@@ -172,6 +157,101 @@ fn an_application_that_cargo_builds_gets_only_what_is_meant_for_it() {
     assert!(text(&file).starts_with(&cargo) && text(&file).contains("[service.cards]"));
 }
 
+fn has_placeholder(text: &str) -> bool {
+    let names = [
+        "name",
+        "snake",
+        "base",
+        "module",
+        "id",
+        "Interface",
+        "interfaceCamel",
+        "path",
+    ];
+    names
+        .iter()
+        .any(|name| text.contains(&format!("{{{{{name}}}}}")))
+}
+
+#[test]
+fn a_framework_application_gets_a_store_and_knows_its_path() {
+    let root = folder("new-frameworks");
+    new(&root, "shop --lang c").expect("made");
+    let shop = root.join("shop");
+    for name in Framework::value_variants().iter().map(argument) {
+        new(&shop, &format!("{name} --framework {name}")).expect("added");
+        let settings = format!(
+            "env = {{ BASE_PATH = \"/{name}\" }}\nstores = {{ default = \"{name}-data\" }}\n"
+        );
+        assert!(text(&shop.join(FILE)).contains(&settings), "{name}");
+    }
+    for file in files(&shop) {
+        assert!(!has_placeholder(&text(&shop.join(&file))), "{file}");
+    }
+    expect!["there is no flask template in Go; remove --lang"]
+        .assert_eq(&new(&shop, "a --framework flask --lang go").expect_err("refused"));
+    expect!["--engine needs --lang javascript or --lang typescript"]
+        .assert_eq(&new(&shop, "a --engine quickjs --lang go").expect_err("refused"));
+}
+
+#[test]
+fn imports_get_the_settings_that_they_need() {
+    let host = |name: &str, port: u16| {
+        let [http, peer, api, admin] =
+            [0, 1, 2, 3].map(|it| format!("\"127.0.0.1:{}\"", port + it));
+        format!(
+            "[[host]]\nname = \"{name}\"\nhttp = {http}\npeer = {peer}\napi = {api}\nadmin = {admin}\n"
+        )
+    };
+    let check = |hosts: &[&str], typed: &str, expected: &[&str]| {
+        let root = folder("new-settings");
+        new(&root, "shop --lang c").expect("made");
+        let file = root.join("shop").join(FILE);
+        let added: String = hosts
+            .iter()
+            .zip([10, 20, 30])
+            .map(|(name, port)| host(name, port))
+            .collect();
+        let written = RealDisk.write_atomic(&file, (text(&file) + &added).as_bytes());
+        written.expect("written");
+        new(&root, &format!("shop/a --lang python {typed}")).expect("added");
+        let text = text(&file);
+        assert!(expected.iter().all(|it| text.contains(it)), "{text}");
+    };
+    let (store, mapped) = (
+        "--import wasi:keyvalue/store",
+        "stores = { default = \"a-data\" }\n",
+    );
+    check(&[], store, &[mapped, "[store.a-data]\nreplicas = 1\n"]);
+    check(
+        &["b"],
+        store,
+        &[mapped, "replicas = 1\nhosts = [\"alpha\"]\n"],
+    );
+    check(&["b", "c"], store, &[mapped, "replicas = 3\n"]);
+    check(
+        &["b", "c", "d"],
+        store,
+        &["replicas = 3\nhosts = [\"alpha\", \"b\", \"c\"]\n"],
+    );
+    check(
+        &[],
+        "--import bookshop:platform/postgres",
+        &["postgres = {", "grants = [\"tcp:"],
+    );
+    check(
+        &[],
+        "--import bookshop:platform/storage",
+        &["storage = \"volatile\"\n"],
+    );
+    let timers = format!("--export a --import bookshop:platform/timers {store}");
+    check(
+        &["b"],
+        &timers,
+        &["hosts = [\"alpha\"]\n", "replicated = { replicas = 1 }\n"],
+    );
+}
+
 #[test]
 fn every_template_is_filled_and_its_world_can_be_read() {
     for language in Language::value_variants() {
@@ -183,12 +263,12 @@ fn every_template_is_filled_and_its_world_can_be_read() {
             let root = folder(&format!("new-{language:?}"));
             new(
                 &root,
-                &format!("shop --lang {} {offers}", language.argument()),
+                &format!("shop --lang {} {offers}", argument(language)),
             )
             .expect("made");
             for file in files(&root) {
                 let text = text(&root.join(&file));
-                assert!(!text.contains("{{"), "{file}: {text}");
+                assert!(!has_placeholder(&text), "{file}: {text}");
             }
             for wit in wit_folders(&root, &RealDisk) {
                 packages::read(&RealDisk, &wit)

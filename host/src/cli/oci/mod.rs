@@ -110,6 +110,7 @@ impl Push {
             .read(path)
             .map_err(|error| unusable(error.to_string()))?;
         if bytes.starts_with(b"\0asm") {
+            crate::cli::build::refuse_dev_build(path, os.disk.as_ref())?;
             return wasm::image(path, bytes.into()).map_err(unusable);
         }
         if !pack::is_archive(&bytes) {

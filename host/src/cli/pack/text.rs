@@ -59,11 +59,16 @@ pub(crate) fn packed(
 pub(crate) fn addressed(
     text: &str,
     keys: &[&str],
-    address: impl Fn(u16, &str) -> Option<SocketAddr>,
+    mut address: impl FnMut(u16, &str) -> Option<SocketAddr>,
 ) -> Result<String, TomlError> {
     let mut document: DocumentMut = text.parse()?;
-    let hosts = document.get_mut("host");
-    let hosts = hosts.and_then(Item::as_array_of_tables_mut);
+    let hosts = document.get_mut("host").and_then(|hosts| {
+        // The hosts may be written as a list of inline tables.
+        *hosts = std::mem::take(hosts)
+            .into_array_of_tables()
+            .map_or_else(|it| it, Item::ArrayOfTables);
+        hosts.as_array_of_tables_mut()
+    });
     let sections = hosts.into_iter().flat_map(|hosts| hosts.iter_mut());
     for (host, section) in (0..).zip(sections) {
         for key in keys {
@@ -71,6 +76,23 @@ pub(crate) fn addressed(
                 put(section, key, &address.to_string());
             }
         }
+    }
+    Ok(document.to_string())
+}
+
+/// Rewrites the text for a temporary cluster that listens on `addresses` and creates its own
+/// certificates.
+///
+/// # Errors
+/// The text is not valid TOML.
+pub(crate) fn isolated(
+    text: &str,
+    mut addresses: impl Iterator<Item = SocketAddr>,
+) -> Result<String, TomlError> {
+    let keys = ["http", "peer", "api", "admin"];
+    let mut document: DocumentMut = addressed(text, &keys, |_, _| addresses.next())?.parse()?;
+    if let Some(cluster) = table(document.get_mut("cluster")) {
+        cluster.remove("certificates");
     }
     Ok(document.to_string())
 }

@@ -116,11 +116,7 @@ fn go(
     out: &Path,
     disk: &dyn Disk,
 ) -> Result<BTreeMap<PathBuf, String>, Failure> {
-    let module = disk.read(Path::new("go.mod")).ok();
-    let module = module.and_then(|text| module_of(&String::from_utf8_lossy(&text)));
-    let module = module.ok_or_else(|| {
-        Failure::usage("no Go module in this directory: create one with `go mod init NAME`, or change to the service's directory")
-    })?;
+    let module = go_module(disk, Path::new("")).map_err(Failure::usage)?;
     let below = out.components().map(|part| match part {
         std::path::Component::Normal(name) => name.to_str(),
         _ => None,
@@ -215,12 +211,28 @@ fn freeing(text: &str, package: &str) -> String {
     }
 }
 
+/// Returns the name of the Go module in `folder`.
+///
+/// # Errors
+/// Returns a message if there is no module.
+pub(crate) fn go_module(disk: &dyn Disk, folder: &Path) -> Result<String, String> {
+    let file = folder.join("go.mod");
+    let text = disk.read(&file).unwrap_or_default();
+    let text = String::from_utf8_lossy(&text);
+    module_of(text.trim_start_matches('\u{feff}')).ok_or_else(|| {
+        format!(
+            "no Go module in {}: create one with `go mod init NAME` in the service's directory",
+            file.display()
+        )
+    })
+}
+
 /// Returns the module name from a `go.mod`.
 fn module_of(text: &str) -> Option<String> {
     let line = text
         .lines()
         .find_map(|line| line.trim().strip_prefix("module "))?;
-    Some(line.trim().trim_matches('"').to_owned())
+    Some(line.split_whitespace().next()?.trim_matches('"').to_owned())
 }
 
 /// Strips the "do not edit" header from stubs, which the author is meant to edit.

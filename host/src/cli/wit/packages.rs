@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 use wit_component::WitPrinter;
-use wit_parser::{PackageId, Resolve, SourceMap, UnresolvedPackageGroup};
+use wit_parser::{PackageId, PackageName, Resolve, SourceMap, UnresolvedPackageGroup};
 
 macro_rules! files {
     ($($path:literal)*) => {
@@ -65,6 +65,26 @@ pub(crate) fn built_in() -> Resolve {
 /// # Errors
 /// Returns a message if a file is unreadable or is not valid WIT.
 pub(crate) fn read(disk: &dyn Disk, folder: &Path) -> Result<(Resolve, PackageId), String> {
+    read_except(disk, folder, None)
+}
+
+/// Like [`read`], but ignores a copy of the platform package, which an earlier release may have
+/// written.
+///
+/// # Errors
+/// See [`read`].
+pub(crate) fn read_with_current_platform(
+    disk: &dyn Disk,
+    folder: &Path,
+) -> Result<(Resolve, PackageId), String> {
+    read_except(disk, folder, Some(&group(PLATFORM)?.main.name))
+}
+
+fn read_except(
+    disk: &dyn Disk,
+    folder: &Path,
+    ignored: Option<&PackageName>,
+) -> Result<(Resolve, PackageId), String> {
     let text = |path: &Path| -> io::Result<(String, String)> {
         let text = String::from_utf8_lossy(&disk.read(path)?).into_owned();
         Ok((path.display().to_string(), text))
@@ -91,6 +111,7 @@ pub(crate) fn read(disk: &dyn Disk, folder: &Path) -> Result<(Resolve, PackageId
             },
         });
     }
+    others.retain(|it| Some(&it.main.name) != ignored);
     for files in WASI.chunks(1).chain([PLATFORM]) {
         let known = group(files)?;
         if others
@@ -172,4 +193,27 @@ pub(crate) fn files(
         left.extend(resolve.package_direct_deps(id));
     }
     Ok(files)
+}
+
+/// Escapes a name or `namespace:package/interface@version` for WIT source, putting `%` before each
+/// keyword.
+pub(crate) fn in_wit(id: &str) -> String {
+    let (path, version) = id.split_at(id.find('@').unwrap_or(id.len()));
+    let separators = [':', '/'];
+    let escape = |part: &str| {
+        let mark = if is_identifier(part.trim_end_matches(separators)) {
+            ""
+        } else {
+            "%"
+        };
+        format!("{mark}{part}")
+    };
+    let parts = path.split_inclusive(separators).map(escape);
+    parts.collect::<String>() + version
+}
+
+/// Uses the WIT parser, because new versions add keywords.
+pub(crate) fn is_identifier(name: &str) -> bool {
+    let text = format!("package a:b; interface {name} {{}}");
+    Resolve::default().push_str("name.wit", &text).is_ok()
 }

@@ -65,7 +65,7 @@ fn what_is_missing_is_named_once_with_a_line_to_add() {
         "[service.a]\nbuild = {}\nlinks = { \"a:b/c\" = {} }",
         expect![[r#"
         c:9:10: service.a.wasm: is missing; add wasm = "fraud_detection.wasm"
-        c:10:1: service.a.build.cargo: is missing; add cargo = "fraud-detection", or command and output
+        c:10:1: service.a.build.cargo: is missing; add language = "python", or cargo = "fraud-detection", or command and output
         c:11:11: service.a.links."a:b/c".to: is missing; add to = "suggestions""#]],
     );
 }
@@ -458,6 +458,12 @@ fn a_component_is_made_by_cargo_or_by_a_command() {
         expect![
             "c:11:24: service.a.build.watch: does not apply to cargo; remove this key, or use command instead of cargo"
         ],
+    );
+    check(
+        "[service.a]\nbuild = { language = \"lua\", command = \"make\" }",
+        expect![[r#"
+            c:10:22: service.a.build.language: "lua" has no adapter; write python, javascript, typescript, go, rust or c, or use command and output instead
+            c:10:29: service.a.build.command: cannot be combined with language; remove one of them"#]],
     );
     check(
         "[service.a]\nbuild = { command = \" \" }",

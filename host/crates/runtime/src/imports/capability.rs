@@ -189,7 +189,8 @@ pub fn setting_line(interface: &str, reaches_outside: bool) -> Option<&'static s
 
 /// Returns the line to add to `service` so that it may import `interface`, or `None` if it already
 /// may.
-pub(crate) fn missing_setting(interface: &str, service: &ServiceConfig) -> Option<&'static str> {
+#[must_use]
+pub fn missing_setting(interface: &str, service: &ServiceConfig) -> Option<&'static str> {
     let Requirement::Setting { is_met, line } = requirement(interface)? else {
         return None;
     };
@@ -198,7 +199,8 @@ pub(crate) fn missing_setting(interface: &str, service: &ServiceConfig) -> Optio
 }
 
 /// Returns the interface that an importer of `interface` must export, if any.
-pub(crate) fn handler(interface: &str) -> Option<&'static str> {
+#[must_use]
+pub fn handler(interface: &str) -> Option<&'static str> {
     find(interface)?.handler
 }
 
