@@ -52,7 +52,7 @@ impl Drop for Hosts {
 }
 
 impl Hosts {
-    /// Starts hosts with these names and services, and waits until all of them serve.
+    /// Starts hosts with these names and services, and waits until all of them are ready.
     pub async fn start(names: &[&'static str], sections: &str) -> Self {
         let mut hosts = Self::prepare(names, KEYS, sections);
         for name in names {
@@ -60,6 +60,15 @@ impl Hosts {
         }
         for name in names {
             hosts.serves(name).await;
+        }
+        // A host founds its groups only after its peers respond, so a test must not kill one sooner.
+        for name in names {
+            until_within(PATIENCE, &format!("{name} is ready"), async || {
+                let status = hosts.status(name).await?;
+                let waits = status["waits"].as_array();
+                waits.is_none_or(Vec::is_empty).then_some(())
+            })
+            .await;
         }
         hosts
     }

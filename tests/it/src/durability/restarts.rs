@@ -114,12 +114,6 @@ fn shop() -> String {
 #[tokio::test]
 async fn an_order_recorded_while_the_queue_is_down_arrives_once_it_is_up() {
     let mut hosts = Hosts::start(&["alpha", "beta"], &shop()).await;
-    // Alpha founds its groups only after beta confirms that they do not exist.
-    until("orders is founded", async || {
-        let record = hosts.call("alpha", "orders.get", &json!(["none"])).await;
-        record.ok()
-    })
-    .await;
     hosts.kill("beta").await;
     let shop = hosts.address("alpha").http;
     let answer = until("alpha completes a checkout without beta", async || {
