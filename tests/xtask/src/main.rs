@@ -7,6 +7,7 @@ mod check_api;
 mod command;
 mod deny;
 mod deploy;
+mod frameworks;
 mod guests;
 mod metrics;
 mod package;

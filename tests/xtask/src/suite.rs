@@ -1,7 +1,7 @@
 //! `cargo xtask test`: runs every check in an order that keeps all cores busy, and reports how long
 //! each took.
 //!
-//! Guests are built in parallel with the native code. Every other step has the machine to itself.
+//! Two sequences of steps run in parallel, one of them at the lowest priority.
 //! [`Step`] describes the steps, each of which can also run alone.
 
 mod beside;
@@ -51,30 +51,29 @@ struct Stage {
 }
 
 /// Compilation comes first: linking guests uses one core, which leaves the other for native code.
-/// CPU-bound steps that are not timing-sensitive follow. Host and browser tests have the machine to
-/// themselves.
+/// Host and browser tests spend much of their time waiting, so the steps that are not
+/// timing-sensitive use the idle time.
 const USUAL: [Stage; 2] = [
     Stage {
         here: &[
             Step::Format,
             Step::Tidy,
             Step::Program,
-            Step::Lints,
             Step::Build,
+            Step::Units,
         ],
-        beside: &[Step::Guests, Step::Scripts],
+        beside: &[Step::Guests],
     },
     Stage {
-        here: &[
-            Step::Units,
+        here: &[Step::Hosts, Step::Released, Step::Page, Step::Metrics],
+        // `Scripts` is first because it does not lock cargo's target directory, which `Hosts` needs
+        // for a moment.
+        beside: &[
+            Step::Scripts,
+            Step::Lints,
             Step::Components,
             Step::Simulation,
-            Step::Hosts,
-            Step::Released,
-            Step::Page,
-            Step::Metrics,
         ],
-        beside: &[],
     },
 ];
 
@@ -127,8 +126,9 @@ pub fn run(root: &Path, extent: Extent, names: &[&str]) -> Result<bool> {
             finished.extend(stage.here.iter().map(|step| here(*step)));
             finished.extend(beside.finish()?);
         }
-        // This step compiles the binary two more times, and needs root.
         if extent == Extent::All {
+            finished.push(here(Step::Frameworks));
+            // This step compiles the binary two more times, and needs root.
             finished.push(here(Step::Deploy));
         }
     } else {

@@ -61,6 +61,16 @@ impl Totals {
         Some(totals)
     }
 
+    /// Parses the outcome of one test from `python -m unittest --verbose`. Returns `None` for any
+    /// other line.
+    ///
+    /// `test_a (test_go.Go.test_a) ... ok`, and `FAIL: test_b (test_go.Go.test_b)` in the summary
+    pub fn of_unittest(line: &str) -> Option<Self> {
+        let passed = u64::from(line == "ok" || line.ends_with(" ... ok"));
+        let failed = u64::from(line.starts_with("FAIL: ") || line.starts_with("ERROR: "));
+        (passed + failed > 0).then_some(Self { passed, failed })
+    }
+
     /// Parses the last line of a suite, `3 passed, 1 failed`. Returns `None` for any other line.
     pub fn of_suite(line: &str) -> Option<Self> {
         let (passed, failed) = line.strip_suffix(" failed")?.split_once(" passed, ")?;
@@ -127,6 +137,22 @@ mod tests {
             Totals::of_cargo_test,
             "test tests::reads_totals ... ok",
             None,
+        );
+    }
+
+    #[test]
+    fn reads_the_outcomes_of_unittest() {
+        let read = Totals::of_unittest;
+        check(
+            read,
+            "test_a (go.Go.test_a) ... ok",
+            Some("1 passed, 0 failed"),
+        );
+        check(read, "test_b (go.Go.test_b) ... FAIL", None);
+        check(
+            read,
+            "FAIL: test_b (go.Go.test_b)",
+            Some("0 passed, 1 failed"),
         );
     }
 

@@ -11,6 +11,7 @@ use bookshop_os::task::{self, Task};
 use bookshop_transport::replicas;
 use load::LoadedServices;
 use open::OpenedHost;
+use std::pin::Pin;
 use std::sync::Arc;
 use tokio::sync::mpsc;
 use wiring::WiredHost;
@@ -26,7 +27,12 @@ mod wiring;
 ///
 /// # Errors
 /// See [`StartError`].
-pub async fn start(options: Options) -> Result<Host, StartError> {
+pub fn start(options: Options) -> Pin<Box<dyn Future<Output = Result<Host, StartError>>>> {
+    // An `async fn` is compiled in the crate that polls it. Boxing keeps this code out of the CLI.
+    Box::pin(start_host(options))
+}
+
+async fn start_host(options: Options) -> Result<Host, StartError> {
     let Options {
         config,
         name,

@@ -37,6 +37,7 @@ impl Beside {
         let this = std::env::current_exe().context("cannot determine the path of this binary")?;
         let mut command = Command::new("nice");
         command
+            .args(["-n", "19"])
             .arg(this)
             .arg("test")
             .args(extent.flag())

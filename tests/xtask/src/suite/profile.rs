@@ -6,7 +6,7 @@
 
 use super::Extent;
 use crate::command::cargo;
-use crate::workspace::Workspace;
+use crate::workspace::{PROGRAM, Workspace};
 use anyhow::{Context, Result};
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -35,7 +35,9 @@ impl Profile {
         if extent != Extent::All {
             for name in workspace.host_crates() {
                 let table = format!("profile.release.package.{name}");
-                writeln!(settings, "{table}.opt-level = 1")?;
+                // The CLI is the largest crate, and no call passes through it.
+                let level = u8::from(name != PROGRAM);
+                writeln!(settings, "{table}.opt-level = {level}")?;
                 writeln!(settings, "{table}.incremental = {}", !is_ci)?;
             }
         }

@@ -4,7 +4,7 @@ use super::{Extent, Profile, features};
 use crate::command::{Stream, cargo, output, succeeds, watch};
 use crate::totals::Totals;
 use crate::workspace::{PROGRAM, Workspace};
-use crate::{browser, deploy, guests, metrics, released, scripts, simulate, tidy};
+use crate::{browser, deploy, frameworks, guests, metrics, released, scripts, simulate, tidy};
 use anyhow::Result;
 use std::path::Path;
 
@@ -44,6 +44,8 @@ pub enum Step {
     Released,
     /// Hosts on virtual time, with faults.
     Simulation,
+    /// Applications that `new` creates, in every language and framework.
+    Frameworks,
     /// The packages under systemd and in containers, and an upgrade from the last release.
     Deploy,
 }
@@ -51,7 +53,7 @@ pub enum Step {
 /// Environment variable that makes tests run every case instead of a sample.
 const ALL_VARIABLE: &str = "BOOKSHOP_TEST_ALL";
 
-const ALL: [Step; 15] = [
+const ALL: [Step; 16] = [
     Step::Format,
     Step::Tidy,
     Step::Guests,
@@ -66,6 +68,7 @@ const ALL: [Step; 15] = [
     Step::Metrics,
     Step::Released,
     Step::Simulation,
+    Step::Frameworks,
     Step::Deploy,
 ];
 
@@ -79,6 +82,7 @@ impl Step {
             Self::Program => "program",
             Self::Lints => "lints",
             Self::Scripts => "scripts",
+            Self::Frameworks => "frameworks",
             Self::Deploy => "deploy",
             Self::Build => "build",
             Self::Units => "units",
@@ -110,6 +114,7 @@ impl Step {
                 | Self::Page
                 | Self::Metrics
                 | Self::Released
+                | Self::Frameworks
                 | Self::Deploy
         )
     }
@@ -166,6 +171,7 @@ impl Step {
             Self::Components => tests(root, &profile, &COMPONENTS, &rest, 1, extent),
             Self::Scripts => check(scripts::run(root)?),
             Self::Deploy => check(deploy::run(root)?),
+            Self::Frameworks => frameworks::run(root),
             Self::Page => browser::run(root),
             Self::Metrics => check(metrics::run(root)?),
             Self::Released => released::run(root),
