@@ -1,19 +1,29 @@
+// An ordinary net/http server. `go run .` runs it natively, and `go test` tests it.
 package main
 
 import (
 	"fmt"
+	"log"
+	"net/http"
 	"path"
 )
 
-// answer handles a request and returns the status and the response body.
-// `go test` tests it without WebAssembly.
-func answer(method, url string, body []byte) (int, string) {
-	if method != "GET" {
-		return 405, fmt.Sprintf("%s is not allowed\n", method)
-	}
-	name := path.Base(url)
+func main() {
+	// In a cluster, requests arrive at the host's `http` address instead of this one.
+	log.Fatal(http.ListenAndServe("localhost:3000", routes()))
+}
+
+func routes() http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /", greet)
+	return mux
+}
+
+func greet(w http.ResponseWriter, r *http.Request) {
+	name := path.Base(r.URL.Path)
 	if name == "/" {
 		name = "world"
 	}
-	return 200, fmt.Sprintf("Hello, %s!\n", name)
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	fmt.Fprintf(w, "Hello, %s!\n", name)
 }

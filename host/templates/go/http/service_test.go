@@ -1,8 +1,11 @@
 package main
 
-import "testing"
+import (
+	"net/http/httptest"
+	"testing"
+)
 
-func TestAnswer(t *testing.T) {
+func TestRoutes(t *testing.T) {
 	for _, it := range []struct {
 		method, url string
 		status      int
@@ -10,10 +13,12 @@ func TestAnswer(t *testing.T) {
 	}{
 		{"GET", "/", 200, "Hello, world!\n"},
 		{"GET", "/Ann", 200, "Hello, Ann!\n"},
-		{"PUT", "/Ann", 405, "PUT is not allowed\n"},
+		{"PUT", "/Ann", 405, "Method Not Allowed\n"},
 	} {
-		if status, text := answer(it.method, it.url, nil); status != it.status || text != it.text {
-			t.Errorf("%s %s: %d %q", it.method, it.url, status, text)
+		response := httptest.NewRecorder()
+		routes().ServeHTTP(response, httptest.NewRequest(it.method, it.url, nil))
+		if response.Code != it.status || response.Body.String() != it.text {
+			t.Errorf("%s %s: %d %q", it.method, it.url, response.Code, response.Body)
 		}
 	}
 }

@@ -3,7 +3,7 @@
 // Package runtime gives the generated bindings their memory and their resource handles.
 //
 // The host calls cabi_realloc to place values in this component, and the component model forbids calls to imports during that call.
-// Go's garbage collector reads the clock, which is an import. So the collector is off, except while the service's own code runs.
+// Go's garbage collector reads the clock, which is an import. So the collector runs only while the service's own code runs.
 package runtime
 
 import (
@@ -12,7 +12,7 @@ import (
 	"unsafe"
 )
 
-// Bytes received from the host after which Freeing forces a collection.
+// Bytes received from the host after which a collection is forced.
 const collectAfterBytes = 4 << 20
 
 var (
@@ -29,19 +29,43 @@ func init() {
 	hasHeap = true
 }
 
-// Freeing turns the garbage collector on or off. The returned function restores the previous setting.
+// Freeing lets the garbage collector run during an export, or suspends it during an import, until the returned function is called.
 func Freeing(isOn bool) func() {
-	percent := -1
-	if isOn {
-		percent = 100
+	if !isOn {
+		return importing()
 	}
-	before := debug.SetGCPercent(percent)
-	if isOn && receivedBytes > collectAfterBytes {
+	before := debug.SetGCPercent(100)
+	collectIfDue()
+	return func() { debug.SetGCPercent(before) }
+}
+
+// importing pins the goroutine. Go then neither collects nor switches goroutines, so concurrent goroutines can call imports.
+func importing() func() {
+	var held int
+	end := func() {
+		clear(received[held:])
+		received = received[:held]
+		procUnpin()
+		collectIfDue()
+	}
+	procPin()
+	held = len(received)
+	return end
+}
+
+// collectIfDue makes up for the collections that the host's allocations could not start.
+func collectIfDue() {
+	if receivedBytes > collectAfterBytes {
 		receivedBytes = 0
 		runtime.GC()
 	}
-	return func() { debug.SetGCPercent(before) }
 }
+
+//go:linkname procPin runtime.procPin
+func procPin() int
+
+//go:linkname procUnpin runtime.procUnpin
+func procUnpin()
 
 // words returns at least size zeroed bytes. No type of the canonical ABI needs more alignment than a uint64.
 func words(size uintptr) []uint64 {

@@ -1,0 +1,8 @@
+// The dot keeps the name from clashing with a standard package such as `time`.
+module service.local/{{name}}
+
+go 1.26.0
+
+toolchain go1.26.3
+
+ignore ./bookshop/generated
