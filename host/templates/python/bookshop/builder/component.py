@@ -13,7 +13,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from . import files
+from . import files, immortal, leak
 from .environment import COMPONENTIZE, GUEST, HERE, PACKAGES, PYTHON, SURVEY, VENV, WIT, Failure, digest, packages_digest
 
 OUTPUT = Path("service.wasm")
@@ -36,7 +36,6 @@ def build(is_dev: bool) -> None:
     report = _take_snapshot(is_eager=True)
     if report["touches"]:
         print(f"note: {report['touches'][0]} during its import, so each new instance imports the service's modules", file=sys.stderr)
-        print('note: that takes time; read the value inside a function, or set instance = "pooled"', file=sys.stderr, flush=True)
         files.stage(sources, APP)
         report = _take_snapshot(is_eager=False)
     _warn(report)
@@ -116,6 +115,6 @@ def _warn(report: dict[str, Any]) -> None:
 
 def _with_dependencies() -> bytes:
     mounts = [(GUEST / "python", "/python"), (PACKAGES, "/0/site-packages"), (LIBRARY, "/0/bookshop")]
-    content = b"".join([SNAPSHOT.read_bytes(), *(files.sections(*it) for it in mounts)])
+    snapshot = immortal.mark(leak.repair(SNAPSHOT.read_bytes()), (GUEST / "objects").read_bytes())
     SNAPSHOT.unlink()
-    return content
+    return b"".join([snapshot, *(files.sections(*it) for it in mounts)])

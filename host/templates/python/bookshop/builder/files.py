@@ -6,6 +6,7 @@ import zlib
 from collections.abc import Iterator
 from pathlib import Path
 
+from . import wasm
 from .environment import Failure
 
 # The host rejects a larger component.
@@ -47,27 +48,19 @@ def stage(paths: list[Path], target: Path, keeps_bytecode: bool = False) -> None
 
 def sections(directory: Path, mount: str) -> bytes:
     """Encodes each file below `directory` as a section that the host shows below `mount`."""
-    parts: list[bytes] = []
+    parts: list[tuple[int, bytes]] = []
     for path in sorted(directory.rglob("*")):
         if path.is_file() and path.suffix not in (".pyi", ".pyx", ".pxd"):
             try:
                 name = f"bookshop:file:{mount}/{path.relative_to(directory).as_posix()}".encode()
             except UnicodeEncodeError:
                 raise Failure(f"the name of {os.fsencode(path.relative_to(directory))!r} is not UTF-8; rename the file") from None
-            head, content = _leb128(len(name)) + name, path.read_bytes()
+            content = path.read_bytes()
             if path.suffix == ".pyc":
                 # `guest/loaders.py` expands it.
                 content = zlib.compress(content, 3)
-            parts += [b"\0", _leb128(len(head) + len(content)), head, content]
-    return b"".join(parts)
-
-
-def _leb128(number: int) -> bytes:
-    encoded = bytearray()
-    while number >= 0x80:
-        encoded.append(number & 0x7F | 0x80)
-        number >>= 7
-    return bytes([*encoded, number])
+            parts.append((wasm.CUSTOM, wasm.sized(name) + content))
+    return wasm.sections(parts)
 
 
 def write_atomically(path: Path, *parts: bytes) -> None:

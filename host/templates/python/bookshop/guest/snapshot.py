@@ -18,7 +18,7 @@ import componentize_py_runtime
 from wit_world import exports
 
 from ..checks import contract, imports, tripwires
-from . import loaders, patches, warm
+from . import heap, loaders, patches, warm
 from .application import Exported, HttpHandler
 
 # componentize-py names its mounts by number. Files have the same paths at run time, because modules remember theirs.
@@ -67,9 +67,7 @@ def prepare() -> dict[str, object]:
 
     sys.path_importer_cache.clear()
     del sys.path[-2:]
-    gc.collect()
-    # A collection writes to every object that it visits, which would copy the snapshot's pages.
-    gc.freeze()
+    heap.settle(ROOT / "objects")
     return implementations
 
 
