@@ -9,6 +9,7 @@ use bookshop_config::{Config, Grant, ServiceConfig, duration, size};
 use bookshop_node::COMPILED_FOLDER;
 use bookshop_os::clock::timeout;
 use bookshop_os::{Os, process};
+use bookshop_runtime as component;
 use bookshop_runtime::compile::Compiler;
 use bookshop_runtime::engine::{self, PoolCapacity, Ticker};
 use bookshop_runtime::files::protected::ProtectedPaths;
@@ -19,7 +20,6 @@ use bookshop_runtime::limits::{CpuMeter, Metered};
 use bookshop_runtime::linker::{Exporters, LinkError, ServiceLinker};
 use bookshop_runtime::secrets::Secrets;
 use bookshop_runtime::service::Service;
-use bookshop_runtime::{self as component, LoadedComponent};
 use bookshop_services::instance;
 use bookshop_services::program::{self, ProgramExit};
 use bookshop_services::version::Version;
@@ -43,9 +43,12 @@ pub(super) struct Arguments {
     /// Directory to mount read-only as /
     #[arg(long, value_name = "DIR")]
     files: Option<PathBuf>,
-    /// Size limit for that directory, which is read into memory
+    /// Size limit for that directory and the embedded files, which are read into memory
     #[arg(long, value_name = "SIZE", default_value = "64MiB", value_parser = size::parse)]
     files_limit: u64,
+    /// Size limit for /tmp, which is in memory
+    #[arg(long, value_name = "SIZE", default_value = "64MiB", value_parser = size::parse)]
+    tmp_limit: u64,
     /// Value to provide through wasi:config; repeatable
     #[arg(long, value_name = "KEY=VALUE", value_parser = pair)]
     config: Vec<(String, String)>,
@@ -109,10 +112,12 @@ pub(super) async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
         &ProtectedPaths::default(),
         os.disk.as_ref(),
     );
-    files.set(given.map_err(unread)?);
-    let LoadedComponent { digest, .. } = &loaded;
+    let given = given.map_err(unread)?;
+    given.check_room(&loaded.embedded, limit).map_err(unread)?;
+    files.set(given);
     let functions = loaded.exports(&engine);
-    let version = Version::new(Arc::clone(&service), digest.clone(), 1, pre, &functions);
+    let (digest, embedded) = (loaded.digest, loaded.embedded);
+    let version = Version::new(Arc::clone(&service), digest, 1, pre, &functions, embedded);
     if version.run.is_none() {
         return Err(Failure::failed(format!(
             "{} is not executable because it does not export wasi:cli/run; `bookshop-host inspect` shows what it is and how to run it in a cluster",
@@ -159,6 +164,7 @@ impl Arguments {
         let limits = [
             ("memory", size::format(self.memory)),
             ("files", size::format(self.files_limit)),
+            ("tmp", size::format(self.tmp_limit)),
         ]
         .into_iter()
         .chain(cpu);
@@ -224,6 +230,10 @@ fn unread(error: FilesError) -> Failure {
     Failure::failed(match error {
         FilesError::TooLarge { limit } => format!(
             "the --files directory is larger than {}; raise --files-limit, or use a smaller directory",
+            size::format(limit)
+        ),
+        FilesError::EmbeddedTooLarge { limit, .. } => format!(
+            "the embedded files and the --files directory are larger than {}; raise --files-limit",
             size::format(limit)
         ),
         FilesError::Read { path, source } => format!("cannot read {}: {source}", path.display()),

@@ -13,4 +13,6 @@ mod text;
 pub use decode::{check_bytes, decode};
 pub use json::{TYPES, json};
 pub use replica::replica;
-pub use text::{component_header, config, password_hash, postgres_address, store_file};
+pub use text::{
+    component_header, config, embedded_files, password_hash, postgres_address, store_file,
+};

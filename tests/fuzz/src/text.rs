@@ -4,6 +4,7 @@
 use bookshop_config::Config;
 use bookshop_config::capabilities::postgres::Address;
 use bookshop_runtime::check_header;
+use bookshop_runtime::files::embedded::{self, EmbeddedFiles};
 use bookshop_runtime::imports::passwords::StoredHash;
 use std::path::Path;
 
@@ -25,6 +26,22 @@ pub fn config(input: &[u8]) {
 pub fn component_header(input: &[u8]) {
     let checked = check_header(Path::new("a.wasm"), input);
     assert!(checked.is_err() || input.starts_with(b"\0asm"));
+}
+
+/// Reads the files that are embedded in a component.
+///
+/// # Panics
+/// The files are larger than the input, or the code still ends with a file.
+pub fn embedded_files(input: &[u8]) {
+    let code = embedded::code(input);
+    assert_eq!(embedded::code(code), code);
+    match EmbeddedFiles::read(input) {
+        Ok(files) => {
+            assert!(files.content_bytes <= input.len() as u64);
+            assert!(files.count > 0 || code == input);
+        }
+        Err(error) => assert!(!error.to_string().is_empty()),
+    }
 }
 
 /// Parses the address of a database.

@@ -2,6 +2,7 @@
 
 mod daemons;
 mod environment;
+pub mod files;
 mod keyvalue;
 mod passwords;
 mod postgres;

@@ -176,7 +176,8 @@ pub async fn apply(admin: &Admin, apply: &ApplyRequest) -> Result<ApplyResponse,
     let data = resolved(&admin.config.cluster.data);
     let text = &application.config;
     // A hot swap leaves the file unchanged and must not wait for unresponsive hosts.
-    let stored = match current.as_ref().is_some_and(|value| value.config == *text) {
+    let is_swap = current.as_ref().is_some_and(|value| value.config == *text);
+    let stored = match is_swap {
         true => Vec::new(),
         false => data::show(admin).await.services,
     };
@@ -189,6 +190,9 @@ pub async fn apply(admin: &Admin, apply: &ApplyRequest) -> Result<ApplyResponse,
     match registry.apply(application).await {
         Ok(revision) => {
             remove_at_once(&registry, revision, &stored, &config).await?;
+            if is_swap {
+                admin.swapped.notify_one();
+            }
             Ok(ApplyResponse { revision })
         }
         Err(error @ (ApplyError::Invalid(_) | ApplyError::TooLarge { .. })) => {

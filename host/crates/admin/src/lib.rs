@@ -105,6 +105,8 @@ pub struct Admin {
     pub intention: watch::Receiver<Intention>,
     /// The host's progress in rolling out the active revision.
     pub rollout: watch::Receiver<RolloutStatus>,
+    /// Wakes this host's rollout task after a hot swap was applied.
+    pub swapped: Arc<tokio::sync::Notify>,
     /// Whether `/readyz` has succeeded in this process.
     pub was_ready: AtomicBool,
     /// When the host started, on its monotonic clock.

@@ -29,8 +29,11 @@ pub struct Limits {
     pub scratch_bytes: u64,
     /// Storage size, in bytes: 4 KiB to 64 GiB, default 64 MiB.
     pub storage_bytes: u64,
-    /// Size of files and standard input per host, in bytes: 4 KiB to 16 GiB, default 64 MiB.
+    /// Size of files, embedded files and standard input per host, in bytes: 4 KiB to 16 GiB,
+    /// default 64 MiB.
     pub files_bytes: u64,
+    /// Size of one instance's `/tmp`, in bytes: 4 KiB to 4 GiB, default 64 MiB.
+    pub tmp_bytes: u64,
     /// Log lines per second and host: at most 1000000, default 1000.
     pub log_lines_per_second: u32,
 }
@@ -49,6 +52,7 @@ impl Limits {
             scratch_bytes: section.size("scratch"),
             storage_bytes: section.size("storage"),
             files_bytes: section.size("files"),
+            tmp_bytes: section.size("tmp"),
             log_lines_per_second: section.count("log-lines-per-second"),
         }
     }
@@ -83,6 +87,7 @@ mod tests {
                 scratch_bytes: 16777216,
                 storage_bytes: 67108864,
                 files_bytes: 67108864,
+                tmp_bytes: 67108864,
                 log_lines_per_second: 1000,
             }
         "#]]

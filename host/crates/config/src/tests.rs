@@ -191,6 +191,7 @@ fn every_key_is_read() {
                 scratch_bytes: 8192,
                 storage_bytes: 1073741824,
                 files_bytes: 67108864,
+                tmp_bytes: 67108864,
                 log_lines_per_second: 0,
             },
             config: {

@@ -31,6 +31,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::Notify;
 use tokio::sync::watch::Sender;
 
 mod canary;
@@ -90,6 +91,8 @@ pub(crate) struct Rollout {
     pub target: PathBuf,
     /// Publishes this host's progress to the admin interface.
     pub status: Sender<RolloutStatus>,
+    /// Notified when this host has applied a hot swap, which then need not wait for the next poll.
+    pub swapped: Arc<Notify>,
     /// When the host started, on its monotonic clock.
     pub started: Duration,
     /// The host's diagnostic log.
@@ -187,9 +190,9 @@ impl Rollout {
             return Ok(());
         }
         if taken.revision() == revision {
-            if !progress.is_tidy {
-                self.tidy().await?;
-                progress.is_tidy = true;
+            if progress.tidied != Some(revision) {
+                progress.named = self.tidy(&progress.named).await?;
+                progress.tidied = Some(revision);
             }
             return self.look_after_canaries(progress).await;
         }
@@ -382,8 +385,9 @@ impl Rollout {
         Ok(self.taken.write()?)
     }
 
-    /// Removes components that no revision available for rollback refers to.
-    async fn tidy(&self) -> Result<(), RolloutError> {
+    /// Removes components that no revision available for rollback refers to, and returns the
+    /// others. `named` is the result of the previous call.
+    async fn tidy(&self, named: &BTreeSet<Digest>) -> Result<BTreeSet<Digest>, RolloutError> {
         let mut wanted: BTreeSet<Digest> = BTreeSet::new();
         let mut add = |value: &Value| {
             wanted.extend(value.named().map(|it| it.digest));
@@ -397,12 +401,16 @@ impl Rollout {
                 add(&value);
             }
         }
-        let removed = self.spread.depot().keep_only(wanted, UNNAMED_AGE_MIN).await;
+        // Under `dev`, an hour of edits would fill the depot with the components of old revisions.
+        let (depot, expired) = (self.spread.depot(), named - &wanted);
+        let removed = depot
+            .keep_only(wanted.clone(), expired, UNNAMED_AGE_MIN)
+            .await;
         // A failed removal only wastes disk space.
         if let Err(error) = removed {
             self.log.warn(None, &chain(&error));
         }
-        Ok(())
+        Ok(wanted)
     }
 
     async fn obtain(&self, component: &Component) -> Result<(), RolloutError> {
@@ -424,8 +432,10 @@ struct Progress {
     successors: Vec<HostName>,
     /// Whether all components of the running revision have been obtained.
     is_complete: bool,
-    /// Whether unreferenced components have been removed.
-    is_tidy: bool,
+    /// The revision at which unreferenced components were last removed.
+    tidied: Option<u64>,
+    /// The components that revisions referred to then.
+    named: BTreeSet<Digest>,
     /// The revision of the current canary step, and when the step started.
     holds: Option<(u64, Duration)>,
     /// Canaries that this host has withdrawn, by digest and with the reason. Kept until the cluster

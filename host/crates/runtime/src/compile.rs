@@ -5,6 +5,7 @@
 
 use crate as component;
 use crate::engine;
+use crate::files::embedded;
 use bookshop_os::Os;
 use bookshop_os::clock::{sleep, timeout};
 use bookshop_os::console;
@@ -22,6 +23,7 @@ use functions::Functions;
 
 mod checksum;
 mod functions;
+mod superseded;
 
 /// Wall-clock limit for a compilation. A 20 MB Python runtime takes on the order of ten CPU
 /// seconds, but minutes on a busy machine because a host's compiler runs at low priority.
@@ -183,7 +185,7 @@ impl Compiler {
     }
 
     /// Returns the path of the compiled code for the component in `wasm`, which has the given
-    /// digest. Compiles the component if necessary.
+    /// [code digest](component::code_digest). Compiles the component if necessary.
     ///
     /// # Errors
     /// See [`CompileError`].
@@ -267,7 +269,7 @@ impl Compiler {
 }
 
 /// Entry point of the child process. Compiles `wasm` into `output`, provided that it still matches
-/// `digest`.
+/// the code digest `digest`.
 ///
 /// # Errors
 /// The parent process prints the error message as the reason.
@@ -282,14 +284,15 @@ pub fn compile_component(
         .disk
         .read(wasm)
         .map_err(|error| CompileError::Invalid(error.to_string()))?;
-    if component::digest(&bytes) != digest {
+    let bytes = embedded::code(&bytes);
+    if component::digest(bytes) != digest {
         return Err(CompileError::Invalid(
             "the file changed while it was being loaded; try again".into(),
         ));
     }
     let folder = output.with_file_name(FUNCTIONS_FOLDER);
     let known = (bytes.len() >= LARGE_BYTES).then(|| Arc::new(Functions::open(&folder, os)));
-    let code = compile(&bytes, known.clone())
+    let code = compile(bytes, known.clone())
         .map_err(|error| CompileError::Invalid(format!("{error:#}")))?;
     // Save the functions first, because the parent kills this process as soon as the output exists.
     if let Some(functions) = known {

@@ -180,14 +180,15 @@ impl Depot {
             .collect()
     }
 
-    /// Removes the components that are not in `wanted` and are at least `age_min` old by the wall
-    /// clock. Returns the number removed.
+    /// Removes the components that are not in `wanted` and are either `expired` or at least
+    /// `age_min` old by the wall clock. Returns the number removed.
     ///
     /// # Errors
     /// [`DepotError::Disk`]. Some unwanted components may remain.
     pub fn keep_only(
         &self,
         wanted: &BTreeSet<Digest>,
+        expired: &BTreeSet<Digest>,
         age_min: Duration,
     ) -> Result<usize, DepotError> {
         let now = SystemTime::UNIX_EPOCH + self.os.clock.wall();
@@ -199,7 +200,9 @@ impl Depot {
         let mut kept = self.kept();
         let unwanted: Vec<Digest> = kept
             .keys()
-            .filter(|digest| !wanted.contains(*digest) && is_old(digest))
+            .filter(|digest| {
+                !wanted.contains(*digest) && (expired.contains(*digest) || is_old(digest))
+            })
             .cloned()
             .collect();
         for digest in &unwanted {

@@ -1,6 +1,7 @@
-//! The files that a component can read: one directory and its standard input.
+//! The files that a component can read: one directory, its standard input, and the files that are
+//! [`embedded`] in it.
 //!
-//! Both are read in full when the service is loaded, and all its instances share them in memory. A
+//! All are read in full when the service is loaded, and all its instances share them in memory. A
 //! call therefore never waits for the disk, sees a consistent snapshot, and cannot reach other
 //! files. Symlinks within the directory are resolved at load time. A symlink that points outside it
 //! prevents the service from loading, as does any [`protected`] file.
@@ -10,6 +11,7 @@ use bookshop_config::GuestEnvironment;
 use bookshop_os::Disk;
 use bookshop_os::disk::{Entry, resolved};
 use bytes::Bytes;
+use embedded::EmbeddedFiles;
 use protected::{Guard, ProtectedPaths};
 use std::collections::BTreeMap;
 use std::io;
@@ -17,10 +19,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::SystemTime;
 
+pub mod embedded;
 pub mod protected;
 
 /// Bytes charged per file or directory for its name and metadata, in addition to its content.
 pub const ENTRY_BYTES: u64 = 256;
+/// The name of the directory for temporary files, directly below `/`.
+pub(crate) const TMP: &str = "tmp";
 
 /// A failure to load a service's files.
 #[derive(Debug, thiserror::Error)]
@@ -77,6 +82,18 @@ pub enum FilesError {
         /// `limits.files`.
         limit: u64,
     },
+    /// The embedded files do not fit into what the other files leave of the limit.
+    #[error(
+        "its embedded files take {embedded} bytes, and `files` and `stdin` take {given}, which together exceed {limit} bytes; raise limits.files, or embed fewer files"
+    )]
+    EmbeddedTooLarge {
+        /// What the embedded files count.
+        embedded: u64,
+        /// What the other files count.
+        given: u64,
+        /// `limits.files`.
+        limit: u64,
+    },
 }
 
 /// A file or a directory.
@@ -108,6 +125,13 @@ pub struct MemoryDirectory {
     pub entries: BTreeMap<String, Node>,
 }
 
+impl MemoryDirectory {
+    pub(crate) fn empty(number: u64) -> Self {
+        let entries = BTreeMap::new();
+        Self { number, entries }
+    }
+}
+
 /// The files and standard input of a service.
 #[derive(Default)]
 pub struct ServiceFiles {
@@ -115,6 +139,8 @@ pub struct ServiceFiles {
     pub root: Option<Arc<MemoryDirectory>>,
     /// The service's standard input.
     pub stdin: Bytes,
+    /// How much both count towards `limits.files`.
+    charged_bytes: u64,
 }
 
 /// The most recently loaded files of a service.
@@ -172,7 +198,24 @@ impl ServiceFiles {
             };
             given.root = Some(folder);
         }
+        given.charged_bytes = limit - reader.left;
         Ok(given)
+    }
+
+    /// Checks that these files and a component's `embedded` files fit into `limit` bytes together.
+    ///
+    /// # Errors
+    /// [`FilesError::EmbeddedTooLarge`].
+    pub fn check_room(&self, embedded: &EmbeddedFiles, limit: u64) -> Result<(), FilesError> {
+        let (embedded, given) = (embedded.charged_bytes(), self.charged_bytes);
+        if embedded + given <= limit {
+            return Ok(());
+        }
+        Err(FilesError::EmbeddedTooLarge {
+            embedded,
+            given,
+            limit,
+        })
     }
 }
 

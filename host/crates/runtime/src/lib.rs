@@ -9,6 +9,7 @@
 #![warn(unreachable_pub)]
 
 use crate::compile::{CompileError, Compiler};
+use crate::files::embedded::{self, EmbeddedError, EmbeddedFiles};
 use bookshop_os::Os;
 use bookshop_types::interface;
 use bookshop_types::interface::FunctionName;
@@ -40,6 +41,21 @@ pub fn digest(bytes: &[u8]) -> Digest {
     hex::encode(Sha256::digest(bytes))
 }
 
+/// Returns the digest that keys a component's machine code. It leaves out the embedded files at the
+/// end, so it equals [`digest`] for a component without them.
+#[must_use]
+pub fn code_digest(component: &[u8]) -> Digest {
+    digest(embedded::code(component))
+}
+
+/// Returns [`digest`] and [`code_digest`] in one pass.
+fn digests(component: &[u8]) -> (Digest, Digest) {
+    let (code, files) = component.split_at(embedded::code(component).len());
+    let code = Sha256::new_with_prefix(code);
+    let whole = code.clone().chain_update(files);
+    (hex::encode(whole.finalize()), hex::encode(code.finalize()))
+}
+
 /// Shortens a digest for display.
 #[must_use]
 pub fn short_digest(digest: &str) -> &str {
@@ -69,6 +85,15 @@ pub enum LoadError {
     CoreModule {
         /// The file.
         path: PathBuf,
+    },
+    /// The component's embedded files are invalid.
+    #[error("cannot load the files in {}", .path.display())]
+    Embedded {
+        /// The component's file.
+        path: PathBuf,
+        /// The underlying error.
+        #[source]
+        source: EmbeddedError,
     },
     /// The file is corrupt, or uses features that wasmtime does not support.
     #[error("cannot compile {}, which is corrupt or built for another runtime; rebuild it", .path.display())]
@@ -116,12 +141,14 @@ impl LoadError {
 
 /// A component's code, ready to be linked.
 pub struct LoadedComponent {
-    /// Identity of the code.
+    /// Identity of the whole file, including its embedded files.
     pub digest: Digest,
     /// Size of the wasm file.
     pub bytes: usize,
     /// The compiled code.
     pub component: Component,
+    /// The files that the component carries.
+    pub embedded: EmbeddedFiles,
 }
 
 /// Loads the component in `path`, compiling it in a child process unless it is cached.
@@ -139,9 +166,10 @@ pub async fn load(
         source,
     })?;
     check_header(path, &bytes)?;
-    let digest = digest(&bytes);
+    let embedded = embedded_files(path, &bytes)?;
+    let (digest, code_digest) = digests(&bytes);
     let code = compiler
-        .compiled(path, &digest, engine)
+        .compiled(path, &code_digest, engine)
         .await
         .map_err(|source| LoadError::uncompiled(path, source))?;
     let component = map(engine, &code).map_err(|error| LoadError::Map {
@@ -152,6 +180,18 @@ pub async fn load(
         digest,
         bytes: bytes.len(),
         component,
+        embedded,
+    })
+}
+
+/// Reads the embedded files of the component `bytes`, which came from `path`.
+///
+/// # Errors
+/// [`LoadError::Embedded`].
+pub fn embedded_files(path: &Path, bytes: &[u8]) -> Result<EmbeddedFiles, LoadError> {
+    EmbeddedFiles::read(bytes).map_err(|source| LoadError::Embedded {
+        path: path.into(),
+        source,
     })
 }
 

@@ -1,6 +1,7 @@
 //! Runtime state of a service: configuration, log and metrics. Shared by all its versions and
 //! calls.
 
+use crate::files::embedded::EmbeddedFiles;
 use crate::files::protected::ProtectedPaths;
 use crate::files::{Files, ServiceFiles};
 use crate::imports::capability::States;
@@ -55,11 +56,11 @@ pub struct Service {
 
 impl Service {
     /// Reloads the host-local inputs: secrets, files and standard input. If they cannot be read,
-    /// the previous values remain.
+    /// or leave no room for the component's `embedded` files, the previous values remain.
     ///
     /// # Errors
     /// A human-readable description of the problem and its fix.
-    pub async fn take_up(&self, cluster: &Config) -> Result<(), String> {
+    pub async fn take_up(&self, cluster: &Config, embedded: &EmbeddedFiles) -> Result<(), String> {
         let read = self.secrets.load(&self.config, &self.os);
         read.map_err(|error| chain(&error))?;
         let around = self.config.surroundings.clone();
@@ -71,7 +72,10 @@ impl Service {
         let read = move || ServiceFiles::read(&around, limit, &protected, disk.as_ref());
         let read = task::blocking(read).await;
         let given = read.map_err(|error| error.to_string())?;
-        self.files.set(given.map_err(|error| chain(&error))?);
+        let given = given.map_err(|error| chain(&error))?;
+        let room = given.check_room(embedded, limit);
+        room.map_err(|error| chain(&error))?;
+        self.files.set(given);
         Ok(())
     }
 }

@@ -177,6 +177,11 @@ impl Instance {
         self.store.data().state().memory.used_bytes() as u64
     }
 
+    /// Returns whether a call has run out of room in the instance's `/tmp`.
+    pub(crate) fn was_tmp_full(&self) -> bool {
+        self.store.data().state().files.was_tmp_full()
+    }
+
     /// Returns the meter that measures this instance's calls.
     #[must_use]
     pub fn meter(&self) -> Arc<CpuMeter> {
@@ -300,6 +305,7 @@ pub fn store(
     let limits = &service.config.limits;
     let mut state = CallState::new(Arc::clone(service), envelope, dispatch);
     state.version = version.ordinal;
+    state.files.embedded.clone_from(&version.embedded.root);
     let mut store = Store::new(version.pre.engine(), StoreData::new(state));
     store.limiter(|data| data.state_mut());
     let values_max =

@@ -317,7 +317,8 @@ fn checkin(version: &Arc<Version>, scope: &Scope, mut instance: Instance) {
     let counters = &version.service.figures.counters;
     counters.held(instance.memory_bytes());
     instance.calls_left = instance.calls_left.saturating_sub(1);
-    if instance.calls_left == 0 {
+    // Files that earlier calls left in a full `/tmp` would make later calls fail too.
+    if instance.calls_left == 0 || instance.was_tmp_full() {
         return;
     }
     // Release the snapshot, so that an idle instance does not pin its pages.

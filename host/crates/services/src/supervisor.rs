@@ -353,7 +353,8 @@ impl SupervisorTask {
         let id = self.find(service)?;
         if let Some(version) = self.slot(id).running() {
             let slot = self.slot(id);
-            let taken = slot.service.take_up(&self.options.config).await;
+            let config = &self.options.config;
+            let taken = slot.service.take_up(config, &version.embedded).await;
             taken.map_err(|reason| SupervisorError::Unread {
                 service: service.to_owned(),
                 reason,
@@ -411,7 +412,8 @@ impl SupervisorTask {
         };
         let slot = self.slot(id);
         if config.is_placed_on(&self.options.host) {
-            slot.service.take_up(&self.options.config).await?;
+            let cluster = &self.options.config;
+            slot.service.take_up(cluster, &loaded.embedded).await?;
         }
         slot.set_types(ServiceTypes::new(
             &slot.service.name,

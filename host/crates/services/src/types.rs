@@ -104,6 +104,7 @@ mod tests {
         let loaded = LoadedComponent {
             digest: String::new(),
             bytes: bytes.len(),
+            embedded: Default::default(),
             component: Component::new(&engine, bytes).expect("a component"),
         };
         let types = ServiceTypes::new("a", loaded.exports(&engine));

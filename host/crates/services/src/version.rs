@@ -7,6 +7,7 @@ use bookshop_call::signature::Signature;
 use bookshop_replica::keyspace::Meta;
 use bookshop_runtime::Functions;
 use bookshop_runtime::compat::CallCoercion;
+use bookshop_runtime::files::embedded::EmbeddedFiles;
 use bookshop_runtime::imports::StoreData;
 use bookshop_runtime::linker;
 use bookshop_runtime::service::Service;
@@ -53,6 +54,8 @@ pub struct Version {
     pub service: Arc<Service>,
     /// The linked component, ready to instantiate.
     pub pre: InstancePre<StoreData>,
+    /// The files that the component carries.
+    pub embedded: EmbeddedFiles,
     /// The HTTP handler, if the component serves HTTP.
     pub http: Option<HandlerIndices>,
     /// The `run` export, if the component is a daemon.
@@ -76,6 +79,7 @@ impl Version {
         ordinal: u32,
         pre: InstancePre<StoreData>,
         functions: &Functions,
+        embedded: EmbeddedFiles,
     ) -> Self {
         let exports = functions.iter().filter_map(|(name, ty)| {
             let component = pre.component();
@@ -116,6 +120,7 @@ impl Version {
             ordinal,
             service,
             pre,
+            embedded,
             idle: IdleInstances::default(),
             kept: AtomicU32::new(0),
         }

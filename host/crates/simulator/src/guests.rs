@@ -12,6 +12,7 @@ use bookshop_replica::published::PublishedState;
 use bookshop_runtime::compile::Compiler;
 use bookshop_runtime::engine::{self, PoolCapacity};
 use bookshop_runtime::files::Files;
+use bookshop_runtime::files::embedded::EmbeddedFiles;
 use bookshop_runtime::imports::StoreData;
 use bookshop_runtime::imports::capability::States;
 use bookshop_runtime::linker::{Exporter, Exporters, LinkError, ServiceLinker};
@@ -71,6 +72,7 @@ struct Guest {
     digest: String,
     pre: InstancePre<StoreData>,
     functions: Functions,
+    embedded: EmbeddedFiles,
     types: Arc<ServiceTypes>,
 }
 
@@ -82,7 +84,8 @@ impl Guest {
     /// Creates a version as if the component exported `functions`.
     fn version_with(&self, service: Arc<Service>, functions: &Functions) -> Arc<Version> {
         let (digest, pre) = (self.digest.clone(), self.pre.clone());
-        Arc::new(Version::new(service, digest, 1, pre, functions))
+        let embedded = self.embedded.clone();
+        Arc::new(Version::new(service, digest, 1, pre, functions, embedded))
     }
 }
 
@@ -146,6 +149,7 @@ impl Guests {
             guests.push(Guest {
                 pre: linker.link(service, component, &exporters)?,
                 digest: component.digest.clone(),
+                embedded: component.embedded.clone(),
                 types: Arc::new(ServiceTypes::new(service.name.as_str(), functions.clone())),
                 functions,
                 config: service.clone(),

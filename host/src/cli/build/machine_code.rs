@@ -28,7 +28,9 @@ pub(super) async fn compile(
     let mut missing = Vec::new();
     for wasm in files {
         match digest(wasm, os) {
-            Ok(digest) if compiler.is_compiled(&digest, engine) => {}
+            Ok(digest) if compiler.is_compiled(&digest, engine) => {
+                compiler.supersede(wasm, &digest, engine);
+            }
             Ok(digest) => missing.push((wasm, digest)),
             Err(error) => failures.push(CompileFailure {
                 wasm: wasm.clone(),
@@ -48,6 +50,7 @@ pub(super) async fn compile(
         let started = os.clock.monotonic();
         match compiler.compiled(wasm, &digest, engine).await {
             Ok(_) => {
+                compiler.supersede(wasm, &digest, engine);
                 compiled += 1;
                 progress.done(&name, os.clock.monotonic().saturating_sub(started));
             }
@@ -61,11 +64,13 @@ pub(super) async fn compile(
     (compiled, failures)
 }
 
+/// Validates a component and returns the key of its machine code.
 fn digest(wasm: &Path, os: &Os) -> Result<component::Digest, LoadError> {
     let bytes = os.disk.read(wasm).map_err(|source| LoadError::Read {
         path: wasm.into(),
         source,
     })?;
     component::check_header(wasm, &bytes)?;
-    Ok(component::digest(&bytes))
+    component::embedded_files(wasm, &bytes)?;
+    Ok(component::code_digest(&bytes))
 }

@@ -1,5 +1,6 @@
 //! Decodes a component's interfaces, functions and requirements, without compiling or running it.
 
+use bookshop_runtime::files::embedded::EmbeddedFiles;
 use bookshop_runtime::imports::capability::{self, Requirement};
 use bookshop_runtime::linker;
 use bookshop_runtime::{self as component, Digest};
@@ -18,6 +19,10 @@ pub(crate) struct Description {
     pub digest: Digest,
     /// Size of the file.
     pub bytes: usize,
+    /// Number of embedded files.
+    pub embedded_files: u64,
+    /// Total size of their content.
+    pub embedded_bytes: u64,
     /// `http`, `daemon` or `service`.
     pub kind: &'static str,
     /// Exported interfaces.
@@ -113,9 +118,12 @@ pub(crate) fn describe(path: &Path, bytes: &[u8]) -> Result<Description, String>
         .to_string_lossy()
         .into_owned();
     let is_own = |package: PackageId| resolve.packages[package].name.namespace != "wasi";
+    let embedded = EmbeddedFiles::read(bytes).map_err(|error| error.to_string())?;
     Ok(Description {
         digest: component::digest(bytes),
         bytes: bytes.len(),
+        embedded_files: embedded.count,
+        embedded_bytes: embedded.content_bytes,
         kind,
         config: config_section(&file, is_http, &grants, &outside),
         own_wit: wit(&resolve, package, is_own)?,

@@ -15,9 +15,13 @@ pub(super) fn text(description: &Description, style: Style) -> String {
             description.bytes
         ),
         format!("  kind    {}", description.kind),
-        String::new(),
     ];
-    lines.push(style.bold("exports"));
+    if description.embedded_files > 0 {
+        let size = output::size(description.embedded_bytes);
+        let count = description.embedded_files;
+        lines.push(format!("  files   {count} embedded, {size}"));
+    }
+    lines.extend([String::new(), style.bold("exports")]);
     for export in &description.exports {
         lines.push(format!("  {}", export.name));
         lines.extend(functions(export));

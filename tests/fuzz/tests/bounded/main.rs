@@ -217,6 +217,17 @@ fn whatever_a_file_begins_with_it_is_no_component_unless_it_says_so() {
     });
 }
 
+#[test]
+fn damaged_file_sections_are_refused_or_read() {
+    let valid =
+        b"\0asm\x0d\0\x01\0\0\x02\x01x\0\x15\x12bookshop:file:/a/bhi\0\x11\x10bookshop:file:/c";
+    run("embedded files", 200_000, |random| {
+        let mut bytes = valid.to_vec();
+        random.mutate(&mut bytes);
+        fuzz::embedded_files(&bytes);
+    });
+}
+
 /// Returns this process's peak memory, if the OS reports it.
 fn peak_memory_kb() -> Option<u64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;

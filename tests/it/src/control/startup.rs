@@ -145,7 +145,8 @@ async fn compiled_code_that_was_damaged_is_made_again() {
     hosts.serves("alpha").await;
     hosts.stop("alpha").await;
     let files = std::fs::read_dir(&compiled).expect("cache directory should exist");
-    let files: Vec<_> = files.map(|file| file.expect("a file").path()).collect();
+    let files = files.map(|file| file.expect("a file").path());
+    let files: Vec<_> = files.filter(|path| path.is_file()).collect();
     assert!(
         files.len() >= 2,
         "expected the queue and the Raft component: {files:?}"

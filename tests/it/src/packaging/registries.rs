@@ -1,10 +1,12 @@
 //! Pushes components and applications to a registry, pulls them, and runs them from it. The tests
 //! use a mock registry.
 
+use crate::capabilities::files::embedding;
 use crate::durability::hosts::KEYS;
 use crate::support::cluster::{Cluster, write_config_with};
 use crate::support::outside::server::{Answer, Asked, Server, status};
 use crate::support::paths;
+use crate::support::test_host::written;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -202,7 +204,7 @@ async fn a_component_runs_from_a_registry_and_comes_back_as_it_was() {
 #[tokio::test]
 async fn an_application_goes_through_a_registry_and_damage_is_noticed() {
     let registry = Registry::start().await;
-    let wasm = paths::guest("greeter");
+    let wasm = written("greeter.wasm", &embedding("greeter", &[("/app/a", "text")]));
     let section = format!("\n[service.greeter]\nwasm = {wasm:?}\nstorage = \"volatile\"\n");
     let (file, _) = write_config_with(&["alpha"], KEYS, &section);
     let [packed, pulled] = ["packed.tar", "pulled.tar"].map(|name| registry.folder.join(name));

@@ -157,6 +157,7 @@ async fn admin(
         credentials: None,
         intention: tokio::sync::watch::channel(Default::default()).1,
         rollout: tokio::sync::watch::channel(Default::default()).1,
+        swapped: Arc::default(),
         was_ready: false.into(),
         started: os.clock.monotonic(),
         os: os.clone(),

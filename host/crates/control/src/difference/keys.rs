@@ -227,6 +227,7 @@ fn limits(service: &ServiceConfig) -> Keys {
         key("limits.scratch", size::format(limits.scratch_bytes)),
         key("limits.storage", size::format(limits.storage_bytes)),
         key("limits.files", size::format(limits.files_bytes)),
+        key("limits.tmp", size::format(limits.tmp_bytes)),
     ];
     keys.extend(service.capability_limits());
     keys.push(key(

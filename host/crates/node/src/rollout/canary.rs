@@ -51,7 +51,11 @@ impl Rollout {
             if progress.is_withdrawn.len() > withdrawn {
                 return;
             }
-            sleep(clock, LOOK.min(until - now)).await;
+            tokio::select! {
+                biased;
+                () = self.swapped.notified() => return,
+                () = sleep(clock, LOOK.min(until - now)) => {}
+            }
         }
     }
 

@@ -77,12 +77,14 @@ pub(super) fn start(
         credentials: Some(shared.credentials.clone()),
         intention: wired.intention.subscribe(),
         rollout: rollout_status,
+        swapped: Arc::default(),
         was_ready: false.into(),
         started: os.clock.monotonic(),
         os: os.clone(),
     });
     let traces = task::spawn(admin::traces::tend(Arc::clone(&state)));
-    let administration = task::spawn(admin::server::serve(state, socket, wired.stop.subscribe()));
+    let served = admin::server::serve(Arc::clone(&state), socket, wired.stop.subscribe());
+    let administration = task::spawn(served);
     let schedule = Schedule {
         interval: config.cluster.probe_interval,
         timeout: config.cluster.probe_timeout,
@@ -120,7 +122,7 @@ pub(super) fn start(
     let exporter = Exporter::new(config, &opened.host, &shared.traces, &opened.log, os);
     tasks.extend(exporter.map(|exporter| task::spawn(exporter.run())));
     if let (Some(taken), Some(spread)) = (taken, spread) {
-        let rollout = rollout(opened, loaded, wired, taken, spread, restart, status);
+        let rollout = rollout(opened, loaded, wired, taken, spread, &state, status);
         tasks.push(task::spawn(rollout.lifecycle.clone().run()));
         tasks.push(task::spawn(rollout.run()));
     }
@@ -146,7 +148,7 @@ fn rollout(
     wired: &WiredHost,
     taken: RevisionFile,
     spread: ComponentReplicator,
-    restart: &Restart,
+    admin: &admin::Admin,
     status: watch::Sender<RolloutStatus>,
 ) -> Rollout {
     let OpenedHost {
@@ -172,7 +174,8 @@ fn rollout(
         services: Arc::clone(&loaded.services),
         peers: Arc::clone(&wired.shared.peers),
         supervisor: loaded.supervisor.clone(),
-        restart: restart.clone(),
+        restart: admin.restart.clone(),
+        swapped: Arc::clone(&admin.swapped),
         status,
         started: os.clock.monotonic(),
         log: opened.log.clone(),

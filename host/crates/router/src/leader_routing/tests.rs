@@ -189,6 +189,7 @@ fn slot(config: &Config, group: GroupHandle, log: &Log, os: &Os) -> Slot {
     let loaded = LoadedComponent {
         digest: String::new(),
         bytes: bytes.len(),
+        embedded: Default::default(),
         component: Component::new(&engine, bytes).expect("a component"),
     };
     let functions = loaded.exports(&engine);
@@ -217,7 +218,7 @@ fn slot(config: &Config, group: GroupHandle, log: &Log, os: &Os) -> Slot {
     });
     let slot = Slot::new(Arc::clone(&service), State::Starting, vec![group]);
     slot.set_types(ServiceTypes::new("keeper", functions.clone()));
-    let version = Version::new(service, String::new(), 1, pre, &functions);
+    let version = Version::new(service, String::new(), 1, pre, &functions, loaded.embedded);
     slot.set(State::Running(Arc::new(version)));
     slot
 }

@@ -122,9 +122,10 @@ impl SharedDepot {
     pub async fn keep_only(
         &self,
         wanted: BTreeSet<Digest>,
+        expired: BTreeSet<Digest>,
         age_min: Duration,
     ) -> Result<usize, DepotError> {
-        self.with(move |depot| depot.keep_only(&wanted, age_min))
+        self.with(move |depot| depot.keep_only(&wanted, &expired, age_min))
             .await
     }
 

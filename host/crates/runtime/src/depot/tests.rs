@@ -86,9 +86,10 @@ fn all_but_what_is_wanted_is_removed() {
         depot.put(b"new").expect("kept"),
     );
     let wanted = BTreeSet::from([new.clone()]);
-    let young = depot.keep_only(&wanted, Duration::from_secs(3600));
-    assert_eq!(young.expect("nothing is old enough"), 0);
-    let all = |depot: &Depot| depot.keep_only(&wanted, Duration::ZERO);
+    let expired = BTreeSet::from([depot.put(b"expired").expect("kept"), new.clone()]);
+    let young = depot.keep_only(&wanted, &expired, Duration::from_secs(3600));
+    assert_eq!(young.expect("only the expired one need not be old"), 1);
+    let all = |depot: &Depot| depot.keep_only(&wanted, &BTreeSet::new(), Duration::ZERO);
     assert_eq!(all(&depot).expect("removed"), 1);
     assert_eq!(all(&depot).expect("nothing to do"), 0);
     assert!(!depot.has(&old) && depot.has(&new));

@@ -1,14 +1,18 @@
-//! `wasi:filesystem`: read-only access to the directory configured for a service.
+//! `wasi:filesystem`: a service's read-only files and the instance's writable `/tmp`.
 //!
 //! All files are in memory, so no operation blocks or uses a file descriptor.
 
-use crate::files::{MemoryDirectory, Node};
+use crate::files::MemoryDirectory;
 use crate::imports::capability::{Capability, Link, WASI_VERSIONS};
 use crate::imports::{CallState, HasCallState, StoreData};
+use crate::service::Service;
+use bookshop_config::size;
 use std::sync::Arc;
-use std::time::SystemTime;
+use std::time::Duration;
+use streams::{Reader, Writer};
+use tmp::TmpNode;
+use tree::Entry;
 use wasmtime::component::{HasSelf, Linker, Resource};
-use wasmtime_wasi::p2::bindings::clocks::wall_clock::Datetime;
 use wasmtime_wasi::p2::bindings::filesystem::preopens;
 use wasmtime_wasi::p2::bindings::filesystem::types::{
     self, Advice, Descriptor, DescriptorFlags, DescriptorStat, DescriptorType, DirectoryEntry,
@@ -18,7 +22,11 @@ use wasmtime_wasi::p2::bindings::filesystem::types::{
 use wasmtime_wasi::p2::pipe::MemoryInputPipe;
 use wasmtime_wasi::p2::{DynInputStream, DynOutputStream, FsError, FsResult};
 
-/// Free to import, because no file is visible without the `files` setting.
+mod streams;
+mod tmp;
+mod tree;
+
+/// Free to import, because nothing on the disk is visible without the `files` setting.
 pub(super) const CAPABILITY: Capability = Capability {
     interfaces: &["wasi:filesystem"],
     versions: WASI_VERSIONS,
@@ -27,13 +35,53 @@ pub(super) const CAPABILITY: Capability = Capability {
 };
 
 /// Maximum bytes returned by one read. The guest reads again for the rest.
-const READ_BYTES_MAX: usize = 1 << 20;
+const READ_BYTES_MAX: u64 = 1 << 20;
 
-/// The remaining entries of a directory listing.
-struct Listing(std::vec::IntoIter<DirectoryEntry>);
+/// The files of one instance, apart from those that the service's configuration names.
+#[derive(Default)]
+pub struct InstanceFiles {
+    /// The embedded files of the instance's component.
+    pub embedded: Option<Arc<MemoryDirectory>>,
+    /// Created when the guest first asks for its directories.
+    tmp: Option<TmpNode>,
+}
+
+impl InstanceFiles {
+    /// Returns whether an operation has failed because `/tmp` was full.
+    #[must_use]
+    pub fn was_tmp_full(&self) -> bool {
+        self.tmp.as_ref().is_some_and(TmpNode::was_full)
+    }
+}
+
+fn new_tmp(service: &Arc<Service>) -> TmpNode {
+    let (limit, clock) = (service.config.limits.tmp_bytes, &service.os.clock);
+    let service = Arc::clone(service);
+    TmpNode::root(limit, Arc::clone(clock), move || {
+        let key = match service.is_typed {
+            true => "--tmp-limit",
+            false => "limits.tmp",
+        };
+        let limit = size::format(limit);
+        let line = format!("/tmp is full at {limit}; remove files after use, or raise {key}");
+        service.log.warn(&line);
+    })
+}
+
+/// What a descriptor refers to.
+struct Opened {
+    entry: Entry,
+    may_write: bool,
+}
+
+/// A position in a directory. It holds no copy of the entries, which a guest could multiply.
+struct Listing {
+    folder: Entry,
+    last: String,
+}
 
 /// Converts wasmtime's resource type, which the signatures require, to the type in our table.
-fn own(descriptor: &Resource<Descriptor>) -> Resource<Node> {
+fn own(descriptor: &Resource<Descriptor>) -> Resource<Opened> {
     Resource::new_borrow(descriptor.rep())
 }
 
@@ -41,136 +89,78 @@ fn own_listing(stream: &Resource<DirectoryEntryStream>) -> Resource<Listing> {
     Resource::new_borrow(stream.rep())
 }
 
-/// Resolves `path` relative to `folder`. Never ascends above `folder`, because the component's
-/// access to the parent is unknown.
-fn find(folder: &Arc<MemoryDirectory>, path: &str) -> Result<Node, ErrorCode> {
-    if path.starts_with('/') {
-        return Err(ErrorCode::NotPermitted);
-    }
-    if path.is_empty() {
-        return Err(ErrorCode::NoEntry);
-    }
-    let mut way = vec![Node::Folder(Arc::clone(folder))];
-    for name in path.split('/').filter(|name| !name.is_empty()) {
-        let Some(Node::Folder(here)) = way.last() else {
-            return Err(ErrorCode::NotDirectory);
-        };
-        match name {
-            "." => {}
-            ".." if way.len() == 1 => return Err(ErrorCode::NotPermitted),
-            ".." => drop(way.pop()),
-            name => {
-                let next = here.entries.get(name).ok_or(ErrorCode::NoEntry)?.clone();
-                way.push(next);
-            }
-        }
-    }
-    let found = way.pop().ok_or(ErrorCode::NotPermitted)?;
-    match (&found, path.ends_with('/')) {
-        (Node::File(_), true) => Err(ErrorCode::NotDirectory),
-        (_, _) => Ok(found),
-    }
-}
-
-/// Resolves `path` for an operation that would create or remove it. Returns `None` if only the last
-/// segment is missing.
-fn find_entry(folder: &Arc<MemoryDirectory>, path: &str) -> Result<Option<Node>, ErrorCode> {
-    match find(folder, path) {
-        Err(ErrorCode::NoEntry) if !path.is_empty() => {
-            let parent = path.trim_end_matches('/').rsplit_once('/');
-            find(folder, parent.map_or(".", |(parent, _)| parent)).map(|_| None)
-        }
-        found => found.map(Some),
-    }
-}
-
-fn number(node: &Node) -> u64 {
-    match node {
-        Node::File(file) => file.number,
-        Node::Folder(folder) => folder.number,
-    }
-}
-
-fn kind(node: &Node) -> DescriptorType {
-    match node {
-        Node::File(_) => DescriptorType::RegularFile,
-        Node::Folder(_) => DescriptorType::Directory,
-    }
-}
-
-fn stat(node: &Node) -> DescriptorStat {
-    let (size, modified) = match node {
-        Node::File(file) => (file.content.len() as u64, Some(file.modified)),
-        Node::Folder(_) => (0, None),
-    };
-    let since = modified.and_then(|modified| modified.duration_since(SystemTime::UNIX_EPOCH).ok());
-    let modified = since.map(|since| Datetime {
-        seconds: since.as_secs(),
-        nanoseconds: since.subsec_nanos(),
-    });
-    DescriptorStat {
-        type_: kind(node),
-        link_count: 1,
-        size,
-        data_access_timestamp: None,
-        data_modification_timestamp: modified,
-        status_change_timestamp: None,
-    }
-}
-
-fn hash(node: &Node) -> MetadataHashValue {
+fn hash(entry: &Entry) -> MetadataHashValue {
     MetadataHashValue {
-        lower: number(node),
-        upper: stat(node).size,
+        lower: entry.number(),
+        upper: entry.stat().size,
     }
+}
+
+/// Returns the result of one read of `content`, and whether it reaches the end.
+fn part(content: &[u8], offset: u64, length: u64) -> (Vec<u8>, bool) {
+    let within = |at: u64| usize::try_from(at).map_or(content.len(), |at| at.min(content.len()));
+    let end = within(offset.saturating_add(length.min(READ_BYTES_MAX)));
+    (content[within(offset)..end].to_vec(), end == content.len())
 }
 
 impl CallState {
-    fn node(&self, descriptor: &Resource<Descriptor>) -> FsResult<Node> {
-        Ok(self.table.get(&own(descriptor))?.clone())
+    fn entry(&self, descriptor: &Resource<Descriptor>) -> FsResult<&Entry> {
+        Ok(&self.table.get(&own(descriptor))?.entry)
     }
 
-    fn below(&self, descriptor: &Resource<Descriptor>, path: &str) -> FsResult<Node> {
-        match self.node(descriptor)? {
-            Node::Folder(folder) => Ok(find(&folder, path)?),
-            Node::File(_) => Err(ErrorCode::NotDirectory.into()),
+    /// Returns the file behind a descriptor that was opened for writing.
+    fn writable(&self, descriptor: &Resource<Descriptor>) -> FsResult<&TmpNode> {
+        let opened = self.table.get(&own(descriptor))?;
+        let file = opened.entry.changeable()?;
+        match opened.may_write {
+            true => Ok(file),
+            false => Err(ErrorCode::BadDescriptor.into()),
         }
     }
 
-    fn entry_below(&self, descriptor: &Resource<Descriptor>, path: &str) -> FsResult<Option<Node>> {
-        match self.node(descriptor)? {
-            Node::Folder(folder) => Ok(find_entry(&folder, path)?),
-            Node::File(_) => Err(ErrorCode::NotDirectory.into()),
+    fn writer(
+        &mut self,
+        descriptor: &Resource<Descriptor>,
+        offset: Option<u64>,
+    ) -> FsResult<Resource<DynOutputStream>> {
+        let file = self.writable(descriptor)?.clone();
+        let stream: DynOutputStream = Box::new(Writer { file, offset });
+        Ok(self.table.push(stream)?)
+    }
+
+    fn set_modified(&self, entry: &Entry, modified: NewTimestamp) -> FsResult<()> {
+        let node = entry.changeable()?;
+        match modified {
+            NewTimestamp::NoChange => {}
+            NewTimestamp::Now => node.set_modified(self.service.os.clock.wall()),
+            NewTimestamp::Timestamp(time) => {
+                let fraction = Duration::from_nanos(time.nanoseconds.into());
+                node.set_modified(Duration::from_secs(time.seconds).saturating_add(fraction));
+            }
         }
+        Ok(())
     }
 
-    /// As on a read-only file system, an invalid path and an existing entry are reported first.
-    /// Recursive `mkdir` relies on that.
-    fn refuse_creation(&self, descriptor: &Resource<Descriptor>, path: &str) -> FsResult<()> {
-        match self.entry_below(descriptor, path)? {
-            Some(_) => Err(ErrorCode::Exist.into()),
-            None => refused(),
-        }
+    /// Fails as a file system without links does.
+    fn refuse_link(&self, descriptor: &Resource<Descriptor>, path: &str) -> FsResult<()> {
+        self.entry(descriptor)?.free_place(path)?;
+        Err(ErrorCode::NotPermitted.into())
     }
 
-    fn hold(&mut self, node: Node) -> FsResult<Resource<Descriptor>> {
-        Ok(Resource::new_own(self.table.push(node)?.rep()))
+    fn hold(&mut self, entry: Entry, may_write: bool) -> FsResult<Resource<Descriptor>> {
+        let held = self.table.push(Opened { entry, may_write })?;
+        Ok(Resource::new_own(held.rep()))
     }
-}
-
-/// Rejects a modification, because the file system is read-only.
-fn refused<T>() -> FsResult<T> {
-    Err(ErrorCode::ReadOnly.into())
 }
 
 impl preopens::Host for CallState {
     fn get_directories(&mut self) -> wasmtime::Result<Vec<(Resource<Descriptor>, String)>> {
-        let root = self.service.files.given().root.clone();
-        let hold = |root| {
-            let held = self.table.push(Node::Folder(root))?;
-            Ok((Resource::new_own(held.rep()), "/".to_owned()))
-        };
-        root.into_iter().map(hold).collect()
+        let given = self.service.files.given().root.clone();
+        let tmp = self.files.tmp.get_or_insert_with(|| new_tmp(&self.service));
+        let entry = Entry::root(given, self.files.embedded.clone(), tmp.clone());
+        let may_write = false;
+        let held = self.table.push(Opened { entry, may_write })?;
+        Ok(vec![(Resource::new_own(held.rep()), "/".to_owned())])
     }
 }
 
@@ -181,10 +171,9 @@ impl types::Host for CallState {
 
     fn filesystem_error_code(
         &mut self,
-        _error: Resource<wasmtime::Error>,
+        error: Resource<wasmtime::Error>,
     ) -> wasmtime::Result<Option<ErrorCode>> {
-        // Reading from memory does not fail.
-        Ok(None)
+        Ok(self.table.get(&error)?.downcast_ref().copied())
     }
 }
 
@@ -194,28 +183,34 @@ impl types::HostDescriptor for CallState {
         descriptor: Resource<Descriptor>,
         offset: Filesize,
     ) -> FsResult<Resource<DynInputStream>> {
-        let Node::File(file) = self.node(&descriptor)? else {
-            return Err(ErrorCode::IsDirectory.into());
+        let stream: DynInputStream = match self.entry(&descriptor)? {
+            Entry::File(file) => {
+                let start = usize::try_from(offset).unwrap_or(usize::MAX);
+                let rest = file.content.slice(start.min(file.content.len())..);
+                Box::new(MemoryInputPipe::new(rest))
+            }
+            Entry::Tmp(file) if !file.is_folder => {
+                let file = file.clone();
+                Box::new(Reader { file, offset })
+            }
+            Entry::Tmp(_) | Entry::Folder(_) => return Err(ErrorCode::IsDirectory.into()),
         };
-        let start = usize::try_from(offset).unwrap_or(usize::MAX);
-        let rest = file.content.slice(start.min(file.content.len())..);
-        let stream: DynInputStream = Box::new(MemoryInputPipe::new(rest));
         Ok(self.table.push(stream)?)
     }
 
     fn write_via_stream(
         &mut self,
-        _: Resource<Descriptor>,
-        _: Filesize,
+        descriptor: Resource<Descriptor>,
+        offset: Filesize,
     ) -> FsResult<Resource<DynOutputStream>> {
-        refused()
+        self.writer(&descriptor, Some(offset))
     }
 
     fn append_via_stream(
         &mut self,
-        _: Resource<Descriptor>,
+        descriptor: Resource<Descriptor>,
     ) -> FsResult<Resource<DynOutputStream>> {
-        refused()
+        self.writer(&descriptor, None)
     }
 
     async fn advise(
@@ -232,25 +227,32 @@ impl types::HostDescriptor for CallState {
         Ok(())
     }
 
-    async fn get_flags(&mut self, _: Resource<Descriptor>) -> FsResult<DescriptorFlags> {
-        Ok(DescriptorFlags::READ)
+    async fn get_flags(&mut self, descriptor: Resource<Descriptor>) -> FsResult<DescriptorFlags> {
+        let opened = self.table.get(&own(&descriptor))?;
+        Ok(match opened.may_write {
+            true => DescriptorFlags::READ | DescriptorFlags::WRITE,
+            false if opened.entry.leads_to_tmp() => {
+                DescriptorFlags::READ | DescriptorFlags::MUTATE_DIRECTORY
+            }
+            false => DescriptorFlags::READ,
+        })
     }
 
     async fn get_type(&mut self, descriptor: Resource<Descriptor>) -> FsResult<DescriptorType> {
-        Ok(kind(&self.node(&descriptor)?))
+        Ok(self.entry(&descriptor)?.kind())
     }
 
-    async fn set_size(&mut self, _: Resource<Descriptor>, _: Filesize) -> FsResult<()> {
-        refused()
+    async fn set_size(&mut self, descriptor: Resource<Descriptor>, size: Filesize) -> FsResult<()> {
+        Ok(self.writable(&descriptor)?.resize(size)?)
     }
 
     async fn set_times(
         &mut self,
-        _: Resource<Descriptor>,
-        _: NewTimestamp,
-        _: NewTimestamp,
+        descriptor: Resource<Descriptor>,
+        _accessed: NewTimestamp,
+        modified: NewTimestamp,
     ) -> FsResult<()> {
-        refused()
+        self.set_modified(self.entry(&descriptor)?, modified)
     }
 
     async fn read(
@@ -259,38 +261,29 @@ impl types::HostDescriptor for CallState {
         length: Filesize,
         offset: Filesize,
     ) -> FsResult<(Vec<u8>, bool)> {
-        let Node::File(file) = self.node(&descriptor)? else {
-            return Err(ErrorCode::IsDirectory.into());
-        };
-        let all = file.content.len();
-        let start = usize::try_from(offset).unwrap_or(usize::MAX).min(all);
-        let length = usize::try_from(length).unwrap_or(usize::MAX);
-        let end = start.saturating_add(length.min(READ_BYTES_MAX)).min(all);
-        Ok((file.content[start..end].to_vec(), end == all))
+        match self.entry(&descriptor)? {
+            Entry::File(file) => Ok(part(&file.content, offset, length)),
+            Entry::Tmp(file) => Ok(file.read(offset, length)?),
+            Entry::Folder(_) => Err(ErrorCode::IsDirectory.into()),
+        }
     }
 
     async fn write(
         &mut self,
-        _: Resource<Descriptor>,
-        _: Vec<u8>,
-        _: Filesize,
+        descriptor: Resource<Descriptor>,
+        bytes: Vec<u8>,
+        offset: Filesize,
     ) -> FsResult<Filesize> {
-        refused()
+        self.writable(&descriptor)?.write(Some(offset), &bytes)?;
+        Ok(bytes.len() as u64)
     }
 
     async fn read_directory(
         &mut self,
         descriptor: Resource<Descriptor>,
     ) -> FsResult<Resource<DirectoryEntryStream>> {
-        let Node::Folder(folder) = self.node(&descriptor)? else {
-            return Err(ErrorCode::NotDirectory.into());
-        };
-        let entry = |(name, node): (&String, &Node)| DirectoryEntry {
-            type_: kind(node),
-            name: name.clone(),
-        };
-        let entries: Vec<_> = folder.entries.iter().map(entry).collect();
-        let listing = self.table.push(Listing(entries.into_iter()))?;
+        let (folder, last) = (self.entry(&descriptor)?.find(".")?, String::new());
+        let listing = self.table.push(Listing { folder, last })?;
         Ok(Resource::new_own(listing.rep()))
     }
 
@@ -303,11 +296,13 @@ impl types::HostDescriptor for CallState {
         descriptor: Resource<Descriptor>,
         path: String,
     ) -> FsResult<()> {
-        self.refuse_creation(&descriptor, &path)
+        let (folder, name) = self.entry(&descriptor)?.free_place(&path)?;
+        folder.create(name, true)?;
+        Ok(())
     }
 
     async fn stat(&mut self, descriptor: Resource<Descriptor>) -> FsResult<DescriptorStat> {
-        Ok(stat(&self.node(&descriptor)?))
+        Ok(self.entry(&descriptor)?.stat())
     }
 
     async fn stat_at(
@@ -316,7 +311,7 @@ impl types::HostDescriptor for CallState {
         _: PathFlags,
         path: String,
     ) -> FsResult<DescriptorStat> {
-        Ok(stat(&self.below(&descriptor, &path)?))
+        Ok(self.entry(&descriptor)?.find(&path)?.stat())
     }
 
     async fn set_times_at(
@@ -324,11 +319,10 @@ impl types::HostDescriptor for CallState {
         descriptor: Resource<Descriptor>,
         _: PathFlags,
         path: String,
-        _: NewTimestamp,
-        _: NewTimestamp,
+        _accessed: NewTimestamp,
+        modified: NewTimestamp,
     ) -> FsResult<()> {
-        self.below(&descriptor, &path)?;
-        refused()
+        self.set_modified(&self.entry(&descriptor)?.find(&path)?, modified)
     }
 
     async fn link_at(
@@ -339,8 +333,8 @@ impl types::HostDescriptor for CallState {
         new_descriptor: Resource<Descriptor>,
         new_path: String,
     ) -> FsResult<()> {
-        self.below(&descriptor, &path)?;
-        self.refuse_creation(&new_descriptor, &new_path)
+        self.entry(&descriptor)?.find(&path)?;
+        self.refuse_link(&new_descriptor, &new_path)
     }
 
     async fn open_at(
@@ -351,25 +345,8 @@ impl types::HostDescriptor for CallState {
         how: OpenFlags,
         flags: DescriptorFlags,
     ) -> FsResult<Resource<Descriptor>> {
-        let found = match self.entry_below(&descriptor, &path)? {
-            Some(found) => found,
-            None if how.contains(OpenFlags::CREATE) => return refused(),
-            None => return Err(ErrorCode::NoEntry.into()),
-        };
-        if how.contains(OpenFlags::CREATE | OpenFlags::EXCLUSIVE) {
-            return Err(ErrorCode::Exist.into());
-        }
-        if flags.contains(DescriptorFlags::WRITE) && matches!(found, Node::Folder(_)) {
-            return Err(ErrorCode::IsDirectory.into());
-        }
-        let writes = DescriptorFlags::WRITE | DescriptorFlags::MUTATE_DIRECTORY;
-        if how.contains(OpenFlags::TRUNCATE) || flags.intersects(writes) {
-            return refused();
-        }
-        if how.contains(OpenFlags::DIRECTORY) && matches!(found, Node::File(_)) {
-            return Err(ErrorCode::NotDirectory.into());
-        }
-        self.hold(found)
+        let entry = self.entry(&descriptor)?.open(&path, how, flags)?;
+        self.hold(entry, flags.contains(DescriptorFlags::WRITE))
     }
 
     async fn readlink_at(
@@ -378,7 +355,7 @@ impl types::HostDescriptor for CallState {
         path: String,
     ) -> FsResult<String> {
         // There are no symlinks, but `realpath` uses this call to check whether a path exists.
-        self.below(&descriptor, &path)?;
+        self.entry(&descriptor)?.find(&path)?;
         Err(ErrorCode::Invalid.into())
     }
 
@@ -387,8 +364,8 @@ impl types::HostDescriptor for CallState {
         descriptor: Resource<Descriptor>,
         path: String,
     ) -> FsResult<()> {
-        self.entry_below(&descriptor, &path)?;
-        refused()
+        let (folder, name) = self.entry(&descriptor)?.place(&path)?;
+        Ok(folder.remove(name, true)?)
     }
 
     async fn rename_at(
@@ -398,9 +375,9 @@ impl types::HostDescriptor for CallState {
         new_descriptor: Resource<Descriptor>,
         new_path: String,
     ) -> FsResult<()> {
-        self.entry_below(&descriptor, &path)?;
-        self.entry_below(&new_descriptor, &new_path)?;
-        refused()
+        let (folder, name) = self.entry(&descriptor)?.place(&path)?;
+        let (new_folder, new_name) = self.entry(&new_descriptor)?.place(&new_path)?;
+        Ok(folder.rename(name, &new_folder, new_name)?)
     }
 
     async fn symlink_at(
@@ -409,7 +386,7 @@ impl types::HostDescriptor for CallState {
         _: String,
         path: String,
     ) -> FsResult<()> {
-        self.refuse_creation(&descriptor, &path)
+        self.refuse_link(&descriptor, &path)
     }
 
     async fn unlink_file_at(
@@ -417,8 +394,8 @@ impl types::HostDescriptor for CallState {
         descriptor: Resource<Descriptor>,
         path: String,
     ) -> FsResult<()> {
-        self.entry_below(&descriptor, &path)?;
-        refused()
+        let (folder, name) = self.entry(&descriptor)?.place(&path)?;
+        Ok(folder.remove(name, false)?)
     }
 
     async fn is_same_object(
@@ -427,14 +404,14 @@ impl types::HostDescriptor for CallState {
         other: Resource<Descriptor>,
     ) -> wasmtime::Result<bool> {
         let (one, other) = (self.table.get(&own(&one))?, self.table.get(&own(&other))?);
-        Ok(number(one) == number(other))
+        Ok(one.entry.number() == other.entry.number())
     }
 
     async fn metadata_hash(
         &mut self,
         descriptor: Resource<Descriptor>,
     ) -> FsResult<MetadataHashValue> {
-        Ok(hash(&self.node(&descriptor)?))
+        Ok(hash(self.entry(&descriptor)?))
     }
 
     async fn metadata_hash_at(
@@ -443,12 +420,12 @@ impl types::HostDescriptor for CallState {
         _: PathFlags,
         path: String,
     ) -> FsResult<MetadataHashValue> {
-        Ok(hash(&self.below(&descriptor, &path)?))
+        Ok(hash(&self.entry(&descriptor)?.find(&path)?))
     }
 
     fn drop(&mut self, descriptor: Resource<Descriptor>) -> wasmtime::Result<()> {
         self.table
-            .delete(Resource::<Node>::new_own(descriptor.rep()))?;
+            .delete(Resource::<Opened>::new_own(descriptor.rep()))?;
         Ok(())
     }
 }
@@ -458,7 +435,12 @@ impl types::HostDirectoryEntryStream for CallState {
         &mut self,
         stream: Resource<DirectoryEntryStream>,
     ) -> FsResult<Option<DirectoryEntry>> {
-        Ok(self.table.get_mut(&own_listing(&stream))?.0.next())
+        let listing = self.table.get_mut(&own_listing(&stream))?;
+        let next = listing.folder.entry_after(&listing.last);
+        if let Some(entry) = &next {
+            listing.last.clone_from(&entry.name);
+        }
+        Ok(next)
     }
 
     fn drop(&mut self, stream: Resource<DirectoryEntryStream>) -> wasmtime::Result<()> {
@@ -479,3 +461,6 @@ fn add_to_linker(linker: &mut Linker<StoreData>) -> wasmtime::Result<()> {
     linker.allow_shadowing(false);
     Ok(())
 }
+
+#[cfg(test)]
+mod tests;

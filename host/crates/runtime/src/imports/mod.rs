@@ -105,6 +105,8 @@ pub struct CallState {
     pub answering: Option<ResponseTracker>,
     /// The amounts that this call has added to its service's gauges.
     pub added: telemetry::GaugeDeltas,
+    /// The embedded and temporary files of the instance.
+    pub files: files::InstanceFiles,
     table: ResourceTable,
     /// Created on first use, because most calls need no WASI and seeding its random generators has
     /// a cost.
@@ -134,6 +136,7 @@ impl CallState {
             answering: None,
             added: telemetry::GaugeDeltas::default(),
             dispatch,
+            files: files::InstanceFiles::default(),
             table,
             wasi: None,
             http: WasiHttpCtx::new(),

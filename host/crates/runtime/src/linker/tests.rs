@@ -52,6 +52,7 @@ fn loaded(engine: &Engine, component: &str) -> LoadedComponent {
     LoadedComponent {
         digest: String::new(),
         bytes: bytes.len(),
+        embedded: Default::default(),
         component: Component::new(engine, bytes).expect("a component"),
     }
 }

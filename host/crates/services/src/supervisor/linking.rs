@@ -25,9 +25,13 @@ impl SupervisorTask {
         exporters: &Exporters,
     ) -> Result<(&LoadedComponent, InstancePre<StoreData>), String> {
         let loaded = self.loaded.get(&id).ok_or("it is not loaded")?;
+        let service = &self.slot(id).service;
+        let (given, limit) = (service.files.given(), service.config.limits.files_bytes);
+        let room = given.check_room(&loaded.embedded, limit);
+        room.map_err(|error| chain(&error))?;
         let pre = self
             .linker
-            .link(&self.slot(id).service.config, loaded, exporters)
+            .link(&service.config, loaded, exporters)
             .map_err(|error| self.explain(&chain(&error)))?;
         Ok((loaded, pre))
     }
@@ -50,10 +54,10 @@ impl SupervisorTask {
         }
         let (loaded, pre) = self.linked_to(id, exporters)?;
         let functions = loaded.exports(&self.options.engine);
-        let digest = loaded.digest.clone();
+        let (digest, embedded) = (loaded.digest.clone(), loaded.embedded.clone());
         let ordinal = self.versions.get(&id).copied().unwrap_or(0) + 1;
         self.versions.insert(id, ordinal);
-        let version = Version::new(service, digest, ordinal, pre, &functions);
+        let version = Version::new(service, digest, ordinal, pre, &functions, embedded);
         Ok(Some(version))
     }
 

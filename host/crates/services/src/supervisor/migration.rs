@@ -48,9 +48,9 @@ impl SupervisorTask {
         let (_, version) = self.as_if_loaded(id, loaded, |owner| {
             let (loaded, pre) = owner.linked(id)?;
             let functions = loaded.exports(&owner.options.engine);
-            let digest = loaded.digest.clone();
+            let (digest, embedded) = (loaded.digest.clone(), loaded.embedded.clone());
             // Ordinal 0, because this version never serves.
-            Ok(Version::new(service, digest, 0, pre, &functions))
+            Ok(Version::new(service, digest, 0, pre, &functions, embedded))
         });
         let tried = match version {
             Ok(version) => self.try_migrations(slot, version).await,

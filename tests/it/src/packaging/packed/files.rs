@@ -128,7 +128,10 @@ async fn a_packed_folder_has_what_the_directory_has() {
         .map(|(_, entry)| entry)
         .filter(|it| !it.contains('/'))
         .collect();
-    assert_eq!(listed, ["a 0", "empty 0", &format!("{long} 4"), "pages 0"]);
+    assert_eq!(
+        listed,
+        ["a 0", "empty 0", &format!("{long} 4"), "pages 0", "tmp 0"]
+    );
     paths::remove_kept(&data.join("alpha"));
 }
 
