@@ -33,6 +33,7 @@ def build(is_dev: bool) -> None:
     if is_dev:
         _build_for_dev(sources)
         return
+    _warn(json.loads(SURVEY.read_text()))
     report = _take_snapshot(is_eager=True)
     if report["touches"]:
         print(f"note: {report['touches'][0]} during its import, so each new instance imports the service's modules", file=sys.stderr)
@@ -53,6 +54,7 @@ def _build_for_dev(sources: list[Path]) -> None:
     if base.get("key") != key or any(it not in base["imports"] and it.partition(".")[0] not in base["available"] for it in imports):
         BASE_RECORD.unlink(missing_ok=True)
         files.stage(sources, APP)
+        _warn(json.loads(SURVEY.read_text()))
         report = _take_snapshot(is_eager=False)
         _warn(report)
         files.write_atomically(BASE, _with_dependencies())
@@ -96,7 +98,7 @@ def _take_snapshot(is_eager: bool) -> dict[str, Any]:
     report = _outcome(result, ended)
     if ended.returncode != 0 and not report["touches"]:
         raise Failure(f"componentize-py failed\n{ended.stderr.decode(errors='replace')}")
-    return {**report, "warnings": survey["warnings"] + report["warnings"]}
+    return report
 
 
 def _outcome(result: Path, ended: "subprocess.CompletedProcess[bytes]") -> dict[str, Any]:
@@ -110,7 +112,7 @@ def _outcome(result: Path, ended: "subprocess.CompletedProcess[bytes]") -> dict[
 
 def _warn(report: dict[str, Any]) -> None:
     for warning in report["warnings"]:
-        print(f"warning: {warning}", file=sys.stderr)
+        print(f"warning: {warning}", file=sys.stderr, flush=True)
 
 
 def _with_dependencies() -> bytes:
