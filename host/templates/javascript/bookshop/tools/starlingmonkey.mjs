@@ -48,8 +48,14 @@ function adjust({ jsBindings, imports, exports }) {
       return { ptr, len: bytes.length };
     }
     ${handler ? `function ${handler}(request, out) { return $source_mod.incomingHandler.handle(request, out); }` : ""}`;
+  // The generator omits the class of a resource without methods, such as a span.
+  const classes = [...jsBindings.matchAll(/^const finalizationRegistry_import\$(\w+)\$(\w+) =/gm)].map(([, scope, resource]) => {
+    const name = `import_${scope}$${resource[0].toUpperCase()}${resource.slice(1)}`;
+    const drop = `finalizationRegistry_import$${scope}$${resource}.unregister(this); $resource_import$${scope}$drop$${resource}(this[symbolRscHandle]);`;
+    return jsBindings.includes(`class ${name} `) ? "" : `class ${name} { [symbolDispose]() { ${drop} } }`;
+  });
   const generated = jsBindings.replace(/^\s*_debugLog\([^]*?\);$/gm, "").replaceAll("defineBuiltinModule(", "$$defineModule(");
-  return [before, generated, after].join("\n");
+  return [before, generated, ...classes, after].join("\n");
 }
 
 /** @type {Promise<any> | undefined} */

@@ -2,17 +2,12 @@
 
 import { report } from "../errors.js";
 import { env } from "../process.js";
+import { bytesOf, Download, HOP_BY_HOP, Upload } from "./bodies.js";
 import { EngineRequest } from "./fetch.js";
-import { endTasks, until } from "./tasks.js";
-import { calls, finish, headersOf, methodOf, openBody, read, respond, urlOf, wait, write } from "./wire.js";
+import { endTasks } from "./tasks.js";
+import { calls, methodOf, respond, takeHandle, takeHeaders, urlOf } from "./wire.js";
 
-/** @typedef {{ fetch(request: Request, variables: typeof env, context: Exchange): unknown }} Application */
-
-const encoder = new TextEncoder();
-// The host manages the connection, and rejects these headers.
-const HOP_BY_HOP = new Set(
-  "connection host http2-settings keep-alive proxy-authenticate proxy-authorization proxy-connection te transfer-encoding upgrade".split(" "),
-);
+/** @typedef {{ fetch(request: Request, variables: typeof env, context: Context): unknown }} Application */
 
 /**
  * @param {any} module The exports of the user's main file.
@@ -30,46 +25,21 @@ export function applicationOf(module) {
   };
 }
 
-/** The state of one request. The handler gets it as its third argument, for `waitUntil`. */
-class Exchange {
+/** The handler's third argument. */
+class Context {
   /** @type {Promise<unknown>[]} */
   background = [];
-  /** @type {import("./wire.js").Body | undefined} */
-  received;
-  isOver = false;
 
   /** @param {Promise<unknown>} promise Work that continues after the response. */
   waitUntil = (promise) => void this.background.push(Promise.resolve(promise).catch(report));
 }
 
-/**
- * @param {number} incoming
- * @param {Exchange} exchange
- */
-function requestOf(incoming, exchange) {
+/** @param {number} incoming */
+function requestOf(incoming) {
   const method = methodOf(incoming);
-  const headers = headersOf(incoming);
-  if (method === "GET" || method === "HEAD") return new EngineRequest(urlOf(incoming), { method, headers });
-  /** @param {ReadableStreamDefaultController} controller */
-  async function pull(controller) {
-    // The handles of a finished request may already belong to the next one.
-    while (!exchange.isOver) {
-      const { stream } = (exchange.received ??= openBody(incoming));
-      const chunk = read(stream);
-      if (!chunk) return controller.close();
-      if (chunk.length > 0) return controller.enqueue(chunk);
-      await until((waitMs) => exchange.isOver || wait(calls.readable(stream), waitMs));
-    }
-    throw new TypeError("the request is over");
-  }
-  return new EngineRequest(urlOf(incoming), { method, headers, body: new ReadableStream({ pull }, { highWaterMark: 0 }) });
-}
-
-/** @param {unknown} chunk */
-function bytesOf(chunk) {
-  if (chunk instanceof Uint8Array) return chunk;
-  if (typeof chunk === "string") return encoder.encode(chunk);
-  throw new TypeError("a chunk of a response's body must be a Uint8Array or a string");
+  const headers = takeHeaders(calls.headers(incoming));
+  const body = method === "GET" || method === "HEAD" ? undefined : new Download(takeHandle(calls.consume(incoming))).readable;
+  return new EngineRequest(urlOf(incoming), { method, headers, body });
 }
 
 /**
@@ -105,28 +75,8 @@ async function send(response, isHead, out) {
   }
   if (length !== undefined && (isHead || reader)) headers.push("content-length", length);
 
-  const sent = respond(out, status, headers);
-  let isComplete = false;
-  try {
-    for (;;) {
-      while (chunk && chunk.length > 0) {
-        const size = write(sent.stream, chunk);
-        if (size < 0) return void reader?.cancel().catch(report);
-        chunk = size === chunk.length ? undefined : chunk.subarray(size);
-        if (size === 0) await until((waitMs) => wait(calls.writable(sent.stream), waitMs));
-      }
-      const item = next && (await next);
-      if (!item || item.done) break;
-      chunk = bytesOf(item.value);
-      next = reader?.read();
-    }
-    isComplete = true;
-    if (isHead) reader?.cancel().catch(report);
-  } catch (error) {
-    report(error);
-  } finally {
-    finish(sent, isComplete);
-  }
+  await new Upload(respond(out, status, headers), reader).send(chunk, next, report);
+  if (isHead) reader?.cancel().catch(report);
 }
 
 /**
@@ -135,23 +85,18 @@ async function send(response, isHead, out) {
  * @param {number} out
  */
 export async function serve(application, incoming, out) {
-  const exchange = new Exchange();
+  const context = new Context();
   /** @type {Request | undefined} */
   let request;
   try {
-    request = requestOf(incoming, exchange);
-    const response = application.fetch(request, env, exchange);
+    request = requestOf(incoming);
+    const response = application.fetch(request, env, context);
     await send(response instanceof Response ? response : await response, request.method === "HEAD", out);
   } catch (error) {
     if (request) report(error);
     await send(new Response(request ? "Internal Server Error\n" : "Bad Request\n", { status: request ? 500 : 400 }), false, out);
   }
-  while (exchange.background.length > 0) await exchange.background.pop();
-  exchange.isOver = true;
+  while (context.background.length > 0) await context.background.pop();
   endTasks();
-  if (exchange.received) {
-    calls.dropInput(exchange.received.stream);
-    calls.dropIncomingBody(exchange.received.body);
-  }
   calls.dropRequest(incoming);
 }

@@ -1,18 +1,14 @@
-// Timers, and waiting for the host's streams without stopping timers and `fetch`.
+// What a call leaves running: timers, waits for the host's streams, and open handles.
 
 import { report } from "../errors.js";
 import { requireHost } from "../host.js";
-
-// The engine's event loop cannot wait for the adapter's streams, so the two take turns.
-const IDLE_WAIT_MS = 250;
-const BUSY_WAIT_MS = 1;
-const PAUSE_MS_MAX = 25;
+import { calls } from "./wire.js";
 
 const { setTimeout, setInterval, clearTimeout } = globalThis;
 /** @type {Set<any>} */
 const timers = new Set();
-let hasFetched = false;
-let waiters = 0;
+/** @type {Set<{ close(): void }>} Whatever holds handles of the host. It removes itself when it closes. */
+export const holders = new Set();
 
 /** @param {boolean} repeats */
 const timer =
@@ -35,37 +31,41 @@ const timer =
   };
 
 /** @param {unknown} id */
-function clear(id) {
+export function clear(id) {
   if (timers.delete(id)) clearTimeout(/** @type {number} */ (id));
 }
 
 Object.assign(globalThis, { setTimeout: timer(false), setInterval: timer(true), clearTimeout: clear, clearInterval: clear });
 
-/** Notes that the engine may have network tasks until the call ends. */
-export function noteFetch() {
-  hasFetched = true;
-}
+AbortSignal.timeout = (delay) => {
+  const controller = new AbortController();
+  globalThis.setTimeout(() => controller.abort(new DOMException("the operation timed out", "TimeoutError")), delay);
+  return controller.signal;
+};
 
-/** Cancels the call's timers. In a pooled instance, they would run during somebody else's call. */
+/** Ends what the call has started. In a pooled instance, it would continue during somebody else's call. */
 export function endTasks() {
   if (timers.size > 0) timers.forEach(clear);
-  hasFetched = false;
+  if (holders.size > 0) holders.forEach((holder) => holder.close());
 }
 
 /**
- * Waits until `isReady` returns true.
- * @param {(waitMs: number) => boolean} isReady Blocks for at most the given time.
+ * Calls `resolve` when a pollable is ready, and returns an ID for `clear`.
+ *
+ * The engine's event loop accepts no pollables from JavaScript, but it polls and drops one for each timer.
+ * The canonical ABI hands out the most recently freed handle first, so ours can take that one's place.
+ * @param {() => number} subscribe Creates the pollable.
+ * @param {(value?: undefined) => void} resolve Of a promise, because the pollable lives until this returns.
  */
-export async function until(isReady) {
-  waiters++;
-  try {
-    for (let pause = 0; ; ) {
-      await new Promise((resolve) => setTimeout(resolve, pause));
-      const isIdle = timers.size === 0 && !hasFetched && waiters === 1;
-      if (isReady(isIdle ? IDLE_WAIT_MS : BUSY_WAIT_MS)) return;
-      pause = isIdle ? 0 : Math.min(pause + 1, PAUSE_MS_MAX);
-    }
-  } finally {
-    waiters--;
-  }
+export function whenReady(subscribe, resolve) {
+  const handle = calls.timer(0n);
+  calls.dropPollable(handle);
+  const id = setTimeout(() => {
+    timers.delete(id);
+    resolve();
+  }, 0);
+  calls.dropPollable(handle);
+  if (subscribe() !== handle) throw new Error("the host does not reuse handles as the canonical ABI specifies");
+  timers.add(id);
+  return id;
 }

@@ -30,6 +30,21 @@ function bind(functions) {
     respond: http("[static]response-outparam.set"),
     output: http("[method]outgoing-body.write"),
     finish: http("[static]outgoing-body.finish"),
+    request: http("[constructor]outgoing-request"),
+    setMethod: http("[method]outgoing-request.set-method"),
+    setScheme: http("[method]outgoing-request.set-scheme"),
+    setAuthority: http("[method]outgoing-request.set-authority"),
+    setPath: http("[method]outgoing-request.set-path-with-query"),
+    requestBody: http("[method]outgoing-request.body"),
+    send: functions["wasi:http/outgoing-handler#handle"],
+    answered: http("[method]future-incoming-response.subscribe"),
+    answer: http("[method]future-incoming-response.get"),
+    status: http("[method]incoming-response.status"),
+    responseHeaders: http("[method]incoming-response.headers"),
+    consumeResponse: http("[method]incoming-response.consume"),
+    dropOutgoingRequest: http("[resource-drop]outgoing-request"),
+    dropFuture: http("[resource-drop]future-incoming-response"),
+    dropResponse: http("[resource-drop]incoming-response"),
     dropFields: http("[resource-drop]fields"),
     dropRequest: http("[resource-drop]incoming-request"),
     dropIncomingBody: http("[resource-drop]incoming-body"),
@@ -42,8 +57,6 @@ function bind(functions) {
     dropInput: io("streams#[resource-drop]input-stream"),
     dropOutput: io("streams#[resource-drop]output-stream"),
     dropError: io("error#[resource-drop]error"),
-    poll: io("poll#poll"),
-    isReady: io("poll#[method]pollable.ready"),
     dropPollable: io("poll#[resource-drop]pollable"),
     timer: functions["wasi:clocks/monotonic-clock#subscribe-duration"],
   };
@@ -89,11 +102,11 @@ function takeOptionalText(result) {
 }
 
 /** @param {number} result A `result` with a handle. */
-function takeHandle(result) {
+export function takeHandle(result) {
   const index = at(result);
   const handle = bytes[result] ? undefined : words[index + 1];
   dealloc(result);
-  if (handle === undefined) throw new TypeError("the host rejected the message; check the size of its headers");
+  if (handle === undefined) throw new TypeError("the host rejected the message; check the values and the size of its headers");
   return handle;
 }
 
@@ -128,9 +141,8 @@ export function urlOf(request) {
   return scheme + authority + (encoder.encode(path).length === path.length ? path : path.replace(/[\x80-\xff]/g, escape));
 }
 
-/** @param {number} request */
-export function headersOf(request) {
-  const fields = calls.headers(request);
+/** @param {number} fields */
+export function takeHeaders(fields) {
   const result = calls.entries(fields);
   calls.dropFields(fields);
   const index = at(result);
@@ -145,21 +157,6 @@ export function headersOf(request) {
 }
 
 /**
- * @typedef {object} Body
- * @property {number} body
- * @property {number} stream
- */
-
-/**
- * @param {number} request
- * @returns {Body}
- */
-export function openBody(request) {
-  const body = takeHandle(calls.consume(request));
-  return { body, stream: takeHandle(calls.input(body)) };
-}
-
-/**
  * Returns the bytes that have arrived, which may be none, or `undefined` at the end of the body.
  * @param {number} stream
  */
@@ -168,7 +165,7 @@ export function read(stream) {
   const index = at(result);
   try {
     if (bytes[result]) {
-      if (takeStreamError(index + 1)) throw new TypeError("the request's body is incomplete");
+      if (takeStreamError(index + 1)) throw new TypeError("the body is incomplete");
       return undefined;
     }
     const start = words[index + 1];
@@ -180,14 +177,8 @@ export function read(stream) {
   }
 }
 
-/**
- * Sends the status and the headers.
- * @param {number} out
- * @param {number} status
- * @param {string[]} headers Names and values in turn, with one byte per character.
- * @returns {Body}
- */
-export function respond(out, status, headers) {
+/** @param {string[]} headers Names and values in turn, with one byte per character. */
+function fieldsOf(headers) {
   const text = headers.join("");
   const listBytes = headers.length * 8;
   const list = realloc(0, 0, 4, listBytes + text.length + 1);
@@ -202,15 +193,65 @@ export function respond(out, status, headers) {
   }
   const fields = calls.fields(list, headers.length >> 1);
   dealloc(list);
-  const response = calls.response(takeHandle(fields));
-  if (status !== 200) calls.setStatus(response, status);
-  const body = takeHandle(calls.body(response));
-  calls.respond(out, 0, response, 0, 0n, 0, 0, 0, 0);
-  return { body, stream: takeHandle(calls.output(body)) };
+  return takeHandle(fields);
 }
 
 /**
- * Writes what the stream accepts now, and returns that size. Returns -1 if the client has left.
+ * Sends the status and the headers, and returns the body.
+ * @param {number} out
+ * @param {number} status
+ * @param {string[]} headers
+ */
+export function respond(out, status, headers) {
+  const response = calls.response(fieldsOf(headers));
+  if (status !== 200) calls.setStatus(response, status);
+  const body = takeHandle(calls.body(response));
+  calls.respond(out, 0, response, 0, 0n, 0, 0, 0, 0);
+  return body;
+}
+
+/**
+ * Returns an outgoing request.
+ * @param {string} method
+ * @param {URL} url
+ * @param {string[]} headers
+ */
+export function requestFor(method, url, headers) {
+  const request = calls.request(fieldsOf(headers));
+  /** @type {(setter: typeof calls.setPath, tag: number, text: string) => number} */
+  const set = (setter, tag, text) => {
+    const encoded = encoder.encode(text);
+    const address = realloc(0, 0, 1, encoded.length + 1);
+    at(address);
+    bytes.set(encoded, address);
+    const hasFailed = setter(request, tag, address, encoded.length);
+    dealloc(address);
+    return hasFailed;
+  };
+  calls.setScheme(request, 1, url.protocol === "https:" ? 1 : 0, 0, 0);
+  const tag = METHODS.includes(method) ? METHODS.indexOf(method) : METHODS.length;
+  if (set(calls.setMethod, tag, method) || set(calls.setAuthority, 1, url.host) || set(calls.setPath, 1, url.pathname + url.search)) {
+    calls.dropOutgoingRequest(request);
+    throw new TypeError(`the host rejected the method or the path of a request to ${url.origin}`);
+  }
+  return request;
+}
+
+/**
+ * Takes a `result` with a handle or an `error-code`. Returns the handle, or the case of the error.
+ * @param {number} result
+ * @param {number} offset Of the `result`, within other types.
+ * @returns {{ handle: number } | { code: number }}
+ */
+export function takeOutcome(result, offset) {
+  const index = at(result + offset);
+  const outcome = bytes[result + offset] ? { code: bytes[result + offset + 8] } : { handle: words[index + 2] };
+  dealloc(result);
+  return outcome;
+}
+
+/**
+ * Writes what the stream accepts now, and returns that size. Returns -1 if the receiver has left.
  * @param {number} stream
  * @param {Uint8Array} chunk
  */
@@ -237,34 +278,9 @@ export function write(stream, chunk) {
 }
 
 /**
- * Ends a response. The host cuts off an incomplete one, so that the client notices.
- * @param {Body} sent
- * @param {boolean} isComplete
+ * Ends a complete body. The host itself reports a length that differs from the header.
+ * @param {number} body
  */
-export function finish({ body, stream }, isComplete) {
-  calls.dropOutput(stream);
-  if (isComplete) dealloc(calls.finish(body, 0, 0));
-  else calls.dropOutgoingBody(body);
-}
-
-/**
- * Blocks until a pollable is ready, or for `waitMs`. Drops it, and returns whether it was ready.
- * @param {number} pollable
- * @param {number} waitMs
- */
-export function wait(pollable, waitMs) {
-  const timer = calls.timer(BigInt(waitMs * 1e6));
-  const list = realloc(0, 0, 4, 8);
-  let index = at(list);
-  words[index] = pollable;
-  words[index + 1] = timer;
-  const result = calls.poll(list, 2);
-  index = at(result);
-  dealloc(words[index]);
-  dealloc(result);
-  dealloc(list);
-  const isReady = calls.isReady(pollable) !== 0;
-  calls.dropPollable(timer);
-  calls.dropPollable(pollable);
-  return isReady;
+export function finish(body) {
+  dealloc(calls.finish(body, 0, 0));
 }
