@@ -28,7 +28,7 @@ var reasons = map[uint8]string{
 	types.ErrorCodeConnectionReadTimeout:   "read timeout",
 	types.ErrorCodeConnectionWriteTimeout:  "write timeout",
 	types.ErrorCodeConnectionLimitReached:  "too many connections",
-	types.ErrorCodeTlsProtocolError:        "TLS handshake failed",
+	types.ErrorCodeTlsProtocolError:        "TLS handshake failed: check that the host trusts the server's certificate",
 	types.ErrorCodeTlsCertificateError:     "the server's certificate is not trusted",
 	types.ErrorCodeTlsAlertReceived:        "the server refused the TLS handshake",
 	types.ErrorCodeHttpRequestDenied:       `the server is not granted: add "http:HOST:PORT" to the service's grants`,
