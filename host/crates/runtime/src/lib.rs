@@ -166,7 +166,7 @@ pub async fn load(
         source,
     })?;
     check_header(path, &bytes)?;
-    let embedded = embedded_files(path, &bytes)?;
+    let embedded = embedded_files(path, &bytes, os)?;
     let (digest, code_digest) = digests(&bytes);
     let code = compiler
         .compiled(path, &code_digest, engine)
@@ -188,8 +188,9 @@ pub async fn load(
 ///
 /// # Errors
 /// [`LoadError::Embedded`].
-pub fn embedded_files(path: &Path, bytes: &[u8]) -> Result<EmbeddedFiles, LoadError> {
-    EmbeddedFiles::read(bytes).map_err(|source| LoadError::Embedded {
+pub fn embedded_files(path: &Path, bytes: &[u8], os: &Os) -> Result<EmbeddedFiles, LoadError> {
+    let now = std::time::UNIX_EPOCH + os.clock.wall();
+    EmbeddedFiles::read_at(bytes, now).map_err(|source| LoadError::Embedded {
         path: path.into(),
         source,
     })

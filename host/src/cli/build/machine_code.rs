@@ -71,6 +71,6 @@ fn digest(wasm: &Path, os: &Os) -> Result<component::Digest, LoadError> {
         source,
     })?;
     component::check_header(wasm, &bytes)?;
-    component::embedded_files(wasm, &bytes)?;
+    component::embedded_files(wasm, &bytes, os)?;
     Ok(component::code_digest(&bytes))
 }

@@ -56,14 +56,25 @@ impl EmbeddedFiles {
     /// # Errors
     /// See [`EmbeddedError`]. A corrupt component is left for the compiler to report.
     pub fn read(component: &[u8]) -> Result<Self, EmbeddedError> {
+        Self::read_at(component, SystemTime::UNIX_EPOCH)
+    }
+
+    /// Like [`Self::read`], and gives the files a modification time. Web frameworks derive their
+    /// cache validators from it, so it must advance when a new component is loaded.
+    ///
+    /// # Errors
+    /// See [`Self::read`].
+    pub(crate) fn read_at(component: &[u8], modified: SystemTime) -> Result<Self, EmbeddedError> {
         let mut files = Self::default();
         let mut root = MemoryDirectory::empty(ROOT_NUMBER);
         for (path, content) in sections(component).filter_map(|section| section.file) {
-            files.add(&mut root, path, content).map_err(|problem| {
-                let path = String::from_utf8_lossy(&path[..path.len().min(PATH_BYTES_MAX)]);
-                let path = path.into_owned();
-                EmbeddedError::Path { path, problem }
-            })?;
+            files
+                .add(&mut root, path, content, modified)
+                .map_err(|problem| {
+                    let path = String::from_utf8_lossy(&path[..path.len().min(PATH_BYTES_MAX)]);
+                    let path = path.into_owned();
+                    EmbeddedError::Path { path, problem }
+                })?;
             if files.entries > ENTRIES_MAX {
                 return Err(EmbeddedError::TooMany);
             }
@@ -83,6 +94,7 @@ impl EmbeddedFiles {
         root: &mut MemoryDirectory,
         path: &[u8],
         content: &[u8],
+        modified: SystemTime,
     ) -> Result<(), &'static str> {
         const CLASH: &str = "needs a path to be both a file and a directory; rename one of them";
         let mut names = names(path)?;
@@ -99,7 +111,7 @@ impl EmbeddedFiles {
         let file = Node::File(Arc::new(File {
             number: self.next(),
             content: Bytes::copy_from_slice(content),
-            modified: SystemTime::UNIX_EPOCH,
+            modified,
         }));
         self.count += 1;
         self.content_bytes += content.len() as u64;

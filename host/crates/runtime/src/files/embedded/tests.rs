@@ -87,6 +87,13 @@ fn files_and_directories_count_towards_the_limit() {
 }
 
 #[test]
+fn files_have_the_time_of_their_loading() {
+    let now = SystemTime::UNIX_EPOCH + std::time::Duration::from_secs(7);
+    let files = EmbeddedFiles::read_at(&embedding(["/a"]), now).unwrap();
+    assert!(matches!(&files.root.unwrap().entries["a"], Node::File(it) if it.modified == now));
+}
+
+#[test]
 fn only_files_at_the_end_are_left_out_of_the_code() {
     assert_eq!(code(&plain()), plain());
     let before = [embedding(["/a"]), custom(b"producers", b"\0")].concat();
