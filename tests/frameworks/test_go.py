@@ -114,8 +114,6 @@ class Features(unittest.TestCase):
         )
         app.configure(f'postgres = {{ default = "postgres://shop@127.0.0.1:{database}/postgres?sslmode=disable" }}')
         # Reuse exposes any state that one request leaves behind in the adapter.
-        if "pooled" not in app.read("config/cluster.toml"):
-            app.configure('instance = "pooled"')
         app.append("[store.books]\nreplicas = 1")
         cls.enterClassContext(app.running())
 

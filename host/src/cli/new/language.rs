@@ -110,7 +110,7 @@ impl Language {
         Recipe {
             build,
             test,
-            is_pooled: self == Self::Python,
+            is_pooled: self == Self::Python || self == Self::Go && is_http,
         }
     }
 }

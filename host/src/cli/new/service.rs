@@ -189,7 +189,7 @@ impl Plan {
                 .map(|path| format!("http = {{ path = {path:?} }}")),
         );
         if recipe.is_pooled {
-            lines.push("instance = \"pooled\"                  # reuses instances, so the interpreter does not start on every call".to_owned());
+            lines.push("instance = \"pooled\"                  # reuses instances, so the service does not start anew for every call".to_owned());
         }
         if self.template.is_framework && !self.base().is_empty() {
             lines.push(format!("env = {{ BASE_PATH = {:?} }}", self.base()));

@@ -76,7 +76,7 @@ fn an_application_begins_with_one_service() {
     expect![[r#"
         hello]
         http = { path = "/" }
-        instance = "pooled"                  # reuses instances, so the interpreter does not start on every call
+        instance = "pooled"                  # reuses instances, so the service does not start anew for every call
 
         [service.hello.build]
         folder = "../hello"
