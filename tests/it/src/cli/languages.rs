@@ -4,9 +4,7 @@
 //! Tools come from the usual registries and are installed under the target directory.
 
 use crate::peers::cluster::call_with;
-use crate::support::cluster::{
-    Addresses, Cluster, free_ports, is_everything_tried, share_compiled, until,
-};
+use crate::support::cluster::{Addresses, Cluster, free_ports, share_compiled, until};
 use crate::support::paths;
 use bookshop_host::client::CallOptions;
 use serde_json::json;
@@ -147,6 +145,7 @@ async fn get(address: SocketAddr, path: &str) -> String {
 }
 
 #[tokio::test]
+#[ignore = "builds six languages; runs with `cargo xtask test --all`"]
 async fn services_in_every_language_are_built_run_and_edited() {
     let (file, addresses) = application();
     let http = addresses.http;
@@ -190,9 +189,7 @@ async fn services_in_every_language_are_built_run_and_edited() {
         json!([["Emma", 2]])
     );
 
-    // Rust's unit test recompiles its dependencies, so only a full run includes it.
-    let is_all = is_everything_tried();
-    for language in LANGUAGES.into_iter().filter(|it| is_all || *it != "rust") {
+    for language in LANGUAGES {
         assert_tested(&file.with_file_name("..").join(language), language);
     }
 
