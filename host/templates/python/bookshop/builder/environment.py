@@ -21,6 +21,8 @@ WIT = Path("bookshop/wit")
 VENV = Path(".venv")
 # Scripts in `.venv/bin` contain its absolute path, so only the interpreter survives a move of the directory.
 PYTHON = str(VENV / "bin/python")
+PIP = [PYTHON, "-I", "-m", "pip"]
+QUIET = ["--quiet", "--disable-pip-version-check"]
 # The files that the component sees.
 GUEST = VENV / "guest"
 PACKAGES = GUEST / "site-packages"
@@ -74,7 +76,11 @@ def packages_digest() -> str:
 def install() -> None:
     if not Path(PYTHON).exists() or not (VENV / "bin/pip").exists():
         _run([sys.executable, "-m", "venv", "--clear", str(VENV)], "cannot create .venv; on Debian and Ubuntu, install python3-venv")
-    steps = [("packages", packages_digest(), _install_packages), ("bindings", digest([*WIT.rglob("*.wit"), Path(__file__)]), _write_bindings)]
+    steps = [
+        ("tools", COMPONENTIZE_PY, _install_tools),
+        ("packages", packages_digest(), _install_packages),
+        ("bindings", digest([*WIT.rglob("*.wit"), Path(__file__)]), _write_bindings),
+    ]
     for name, wanted, step in steps:
         stamp = VENV / f"{name}.digest"
         if not stamp.is_file() or stamp.read_text() != wanted:
@@ -92,27 +98,42 @@ def _normal(name: str) -> str:
     return re.sub(r"[-_.]+", "-", name).lower()
 
 
-def _install_packages() -> None:
-    print("installing the Python packages", file=sys.stderr, flush=True)
-    named = {_normal(it) for file in requirement_files() for it in re.findall(r"^\s*([A-Za-z0-9][\w.-]*)", _read(file), re.MULTILINE)}
-    options = ["--quiet", "--disable-pip-version-check", "--constraint", str(HERE / "constraints.txt")]
-    options += ["--requirement", str(REQUIREMENTS)] if REQUIREMENTS.is_file() else []
-    hint = "pydantic 2 is native code, so the component needs pydantic<2 and fastapi<0.126"
-    hint = f"; {hint}" if any(it.startswith(("fastapi", "pydantic")) for it in named) else ""
-    _run([PYTHON, "-I", "-m", "pip", "install", "--no-compile", *options, COMPONENTIZE_PY], f"cannot install requirements.txt{hint}")
+def _install_tools() -> None:
+    print(f"installing {COMPONENTIZE_PY}", file=sys.stderr, flush=True)
+    _run([*PIP, "install", *QUIET, COMPONENTIZE_PY], f"cannot install {COMPONENTIZE_PY}")
+    # The bytecode of the standard library belongs to the previous release.
+    shutil.rmtree(GUEST / "python", ignore_errors=True)
 
-    # Many packages publish only platform wheels, although their native code is optional. One fixed platform gives every machine the same files.
-    guest = [PYTHON, "-I", str(HERE / "guest_pip.py"), GUEST_PYTHON, "install", "--no-compile", "--no-warn-conflicts", "--target", str(PACKAGES)]
-    guest += ["--python-version", GUEST_PYTHON, "--only-binary", ":all:", *options, *([] if "tzdata" in named else [TIME_ZONES])]
-    guest += [f"--platform=manylinux{it}_x86_64" for it in ("2014", "_2_17", "_2_24", "_2_26", "_2_27", "_2_28", "_2_34")]
+
+def _install_packages() -> None:
+    named = {_normal(it) for file in requirement_files() for it in re.findall(r"^\s*([A-Za-z0-9][\w.-]*)", _read(file), re.MULTILINE)}
     shutil.rmtree(PACKAGES, ignore_errors=True)
+    # A separate command leaves requirements.txt free to demand hashes.
+    if "tzdata" not in named:
+        _run([*PIP, "install", *QUIET, "--no-compile", "--target", str(PACKAGES), TIME_ZONES], f"cannot install {TIME_ZONES}")
+    if any(re.search(r"^\s*[^#\s]", _read(file), re.MULTILINE) for file in requirement_files()):
+        _install_requirements(named)
+    shutil.rmtree(PACKAGES / "bin", ignore_errors=True)
+    SURVEY.write_text(json.dumps(_strip_native_code(named)))
+
+
+def _install_requirements(named: set[str]) -> None:
+    print(f"installing {REQUIREMENTS}", file=sys.stderr, flush=True)
+    options = [*QUIET, "--constraint", str(HERE / "constraints.txt"), "--requirement", str(REQUIREMENTS)]
+    failure = f"cannot install {REQUIREMENTS}"
+    if any(it.startswith(("fastapi", "pydantic")) for it in named):
+        failure += "; pydantic 2 is native code, so the component needs pydantic<2 and fastapi<0.126"
+    _run([*PIP, "install", "--no-compile", *options], failure)
+
+    guest = [PYTHON, "-I", str(HERE / "guest_pip.py"), GUEST_PYTHON, "install", "--no-compile", "--no-warn-conflicts", "--upgrade", *options]
+    guest += ["--target", str(PACKAGES), "--python-version", GUEST_PYTHON, "--only-binary", ":all:"]
+    # Many packages publish only platform wheels, although their native code is optional. One fixed platform gives every machine the same files.
+    guest += [f"--platform=manylinux{it}_x86_64" for it in ("2014", "_2_17", "_2_24", "_2_26", "_2_27", "_2_28", "_2_34")]
     if subprocess.run(guest, capture_output=True, check=False).returncode != 0:
         # pip cannot build a source distribution for another Python, but a pure one gives the same wheel here.
         wheels = VENV / "wheels"
-        _run([PYTHON, "-I", "-m", "pip", "wheel", "--wheel-dir", str(wheels), *options], "cannot build the packages of requirements.txt")
+        _run([*PIP, "wheel", "--wheel-dir", str(wheels), *options], f"cannot build the packages of {REQUIREMENTS}")
         _run([*guest, "--find-links", str(wheels)], f"the package above has no release in pure Python for Python {GUEST_PYTHON}")
-    shutil.rmtree(PACKAGES / "bin", ignore_errors=True)
-    SURVEY.write_text(json.dumps(_strip_native_code(named)))
 
 
 def _strip_native_code(named: set[str]) -> dict[str, object]:
