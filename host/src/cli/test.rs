@@ -1,5 +1,6 @@
 //! `bookshop-host test`: runs a command against a temporary copy of the cluster.
 
+use crate::cli::admin::Admin;
 use crate::cli::failure::Failure;
 use crate::cli::launcher::{self, until_up};
 use crate::cli::pack::cluster_input::{self, ClusterInput};
@@ -7,7 +8,7 @@ use crate::cli::pack::text::isolated;
 use crate::cli::{build, check, run};
 use bookshop_config::{Config, duration};
 use bookshop_node::COMPILED_FOLDER;
-use bookshop_os::clock::timeout;
+use bookshop_os::clock::{sleep, timeout};
 use bookshop_os::process::{self, Program};
 use bookshop_os::temp_dir::TemporaryDirectory;
 use bookshop_os::{Disk, Os};
@@ -25,6 +26,9 @@ use tokio::sync::Notify;
 const PORTS: Range<u16> = 30_000..32_768;
 /// Concurrent runs start their searches at least this many ports apart.
 const PORTS_APART: usize = 61;
+/// How long a host that is up may take to become ready.
+const READY_WITHIN: Duration = Duration::from_secs(5);
+const POLL: Duration = Duration::from_millis(100);
 /// Shells report a signal as this status plus the signal's number.
 const SIGNALLED: i32 = 128;
 
@@ -100,6 +104,10 @@ async fn run_command(arguments: &Arguments, config: &Config, os: &Os) -> Result<
             "the application did not start in time, so the command was not run; fix the problem shown above, or raise --wait",
         ));
     }
+    // A cluster also counts as up if one of its services failed to load.
+    for host in &config.hosts {
+        ready(&Admin::of(config, host), os).await?;
+    }
     let urls = config.hosts.iter().map(|it| format!("http://{}", it.http));
     let urls: Vec<String> = urls.collect();
     let first = config.hosts.first().expect("a cluster has hosts");
@@ -118,6 +126,17 @@ async fn run_command(arguments: &Arguments, config: &Config, os: &Os) -> Result<
         code => Err(Failure::exited(
             code.and_then(|it| u8::try_from(it).ok()).unwrap_or(1),
         )),
+    }
+}
+
+/// Fails with the host's reasons unless it becomes ready. An election can delay that for a moment.
+async fn ready(admin: &Admin, os: &Os) -> Result<(), Failure> {
+    let deadline = os.clock.monotonic() + READY_WITHIN;
+    loop {
+        match admin.ready(os, READY_WITHIN).await {
+            Err(_) if os.clock.monotonic() < deadline => sleep(os.clock.as_ref(), POLL).await,
+            outcome => return outcome,
+        }
     }
 }
 

@@ -10,9 +10,9 @@ use std::process::{Command, Output};
 const HOSTS: [&str; 3] = ["alpha", "beta", "gamma"];
 
 /// Runs `script` under `bookshop-host test`. `$0` is the binary.
-fn test(file: &Path, flags: &[&str], script: &str) -> Output {
+fn test(file: &Path, script: &str) -> Output {
     let mut command = Command::new(paths::program());
-    command.arg("test").arg(file).args(flags);
+    command.arg("test").arg(file);
     command
         .args(["--", "sh", "-c", script])
         .arg(paths::program());
@@ -37,7 +37,7 @@ fn the_command_gets_free_ports_and_empty_data_and_decides_the_status() {
     let script =
         r#"echo $BOOKSHOP_URLS; "$0" status >&2 && "$0" call greeter.greet '"Ann"' && exit 7"#;
     let [first, second] = [(); 2].map(|()| {
-        let output = test(&file, &[], script);
+        let output = test(&file, script);
         assert_eq!(output.status.code(), Some(7), "{output:?}");
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
         let (urls, greeting) = text.split_once('\n').expect("two lines");
@@ -66,11 +66,15 @@ fn the_command_does_not_run_if_the_application_does_not_start() {
         &HOSTS[..1],
         &service("greeter", &paths::guest("greeter"), ""),
     );
-    let output = test(&file, &["--wait", "3s"], "echo ran");
+    let output = test(&file, "echo ran");
     let errors = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(1), "{errors}");
     assert!(
-        output.stdout.is_empty() && errors.contains("did not start in time"),
+        output.stdout.is_empty()
+            && errors
+                .lines()
+                .last()
+                .is_some_and(|it| it.contains("greeter could not be loaded")),
         "{errors}"
     );
 }
