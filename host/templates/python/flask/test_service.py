@@ -17,7 +17,8 @@ class Todos(unittest.TestCase):
         self.assertEqual(self.client.get(url).status_code, 404)
 
     def test_rejects_invalid_items(self) -> None:
-        for body in ([], {}, {"title": " "}, {"title": "Read", "order": "first"}):
+        bodies: list[object] = [[], {}, {"title": " "}, {"title": "Read", "order": "first"}]
+        for body in bodies:
             self.assertEqual(self.client.post("/todos", json=body).status_code, 400)
 
     def test_the_page_escapes_titles(self) -> None:

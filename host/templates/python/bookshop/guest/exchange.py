@@ -21,7 +21,8 @@ class Exchange:
         self._reader: Reader | None = None
         method: Any = request.method()
         self.method: str = METHODS.get(type(method)) or method.value
-        self.path, _, self.query = (request.path_with_query() or "/").partition("?")
+        target: str = request.path_with_query() or "/"
+        self.path, _, self.query = target.partition("?")
         self.scheme = "https" if type(request.scheme()) is types.Scheme_Https else "http"
         self.authority = request.authority() or "localhost"
         with request.headers() as headers:
