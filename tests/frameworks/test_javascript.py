@@ -91,6 +91,7 @@ class JavaScript(unittest.TestCase):
             "threaded": 'require("worker_threads");',
             "addon": 'require("./addon.node");',
             "compiled": 'require("path");',
+            "events": 'module.exports = "stand-in";',
             "optional": 'try { require("fs"); } catch {}',
         }
         for name, code in packages.items():
@@ -111,6 +112,7 @@ class JavaScript(unittest.TestCase):
         check('\nimport "node:fs";', "service.ts:2 cannot run in WebAssembly: it needs Node's built-in module fs")
         check('import "shop:absent/absent";', "the service does not import shop:absent/absent; add it to wit/world.wit")
         check('import "optional";\nthrow new Error("closed");', "the service cannot start: Error: closed\n    at service.ts (service.ts:2)")
+        check('import events from "node:events";\nthrow new Error(String(events));', "the service cannot start: Error: stand-in")
         check("export default { fetch() {} };", "QuickJS has no Request or Response")
         app.edit("hello/package.json", '"quickjs"', '"v8"')
         check("", 'bookshop.engine is "v8"; use "starlingmonkey" or "quickjs"')

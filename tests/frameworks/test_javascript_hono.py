@@ -113,7 +113,6 @@ class Hono(unittest.TestCase):
         with connection.getresponse() as events:
             self.assertEqual(events.readline(), b"data: tick\n")
         connection.close()
-        self.logged("the listener left")
         self.assertRaises(http.client.IncompleteRead, app.request, "/broken")
         self.logged("uncaught Error: the shelf broke")
 

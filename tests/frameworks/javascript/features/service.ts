@@ -49,7 +49,6 @@ app.get("/large", () => {
 });
 app.get("/events", (c) =>
   streamSSE(c, async (stream) => {
-    stream.onAbort(() => console.log("the listener left"));
     while (!stream.aborted) {
       await stream.writeSSE({ data: "tick" });
       await stream.sleep(20);

@@ -43,7 +43,7 @@ function readText(request) {
  * @param {() => any} load
  * @param {any} request
  */
-function answer(load, request) {
+function responseTo(load, request) {
   try {
     const { tag, val } = request.method();
     const result = load().answer(tag === "other" ? val : tag.toUpperCase(), request.pathWithQuery() ?? "/", readText(request));
@@ -67,7 +67,7 @@ function answer(load, request) {
  */
 export function serve(load, request, out) {
   const { Fields, OutgoingBody, OutgoingResponse, ResponseOutparam } = $host.imports["wasi:http/types@0.2.12"];
-  const { status, text } = answer(load, request);
+  const { status, text } = responseTo(load, request);
   const encoder = new TextEncoder();
   const response = new OutgoingResponse(Fields.fromList([["content-type", encoder.encode("text/plain; charset=utf-8")]]));
   response.setStatusCode(status);
