@@ -59,6 +59,11 @@ class Templates(unittest.TestCase):
                 application.request(f"{base}/todos", "DELETE")
                 self.assertEqual(application.request(path).status, 404)
         check_natively(application, tests=3)
+        # The host's rules for clippy do not apply to a service.
+        application.write("hello/clippy.toml", "")
+        application.shell("cargo fmt --all --check", "hello")
+        for target in ["--all-targets", "--release --target wasm32-wasip2"]:
+            application.shell(f"cargo clippy --workspace {target} -- --deny warnings", "hello")
 
     def test_a_quick_start_application_shares_a_store_on_three_hosts(self) -> None:
         application = Application("rust-quickstart", "--lang", "rust", hosts=3)

@@ -7,13 +7,16 @@ use std::cell::RefCell;
 use std::future::poll_fn;
 use std::sync::{Arc, Weak};
 use std::task::{Context, Poll, Waker};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::sync::Notify;
 use wasip2::clocks::monotonic_clock;
 use wasip2::io::poll::{Pollable, poll};
 
-/// tokio does not reveal its next timer, so a wait for I/O returns to it this often.
-const TICK: Duration = Duration::from_millis(10);
+/// tokio does not reveal its next timer, so a wait for I/O returns to it after a tick. Ticks grow
+/// with the request's age, or a long stream would spend `limits.cpu` on them.
+const TICK_MIN: Duration = Duration::from_millis(10);
+const TICK_MAX: Duration = Duration::from_millis(250);
+const TICKS_PER_AGE: u32 = 50;
 
 /// Keeps tokio from sleeping after a wait for I/O.
 static RESUME: Notify = Notify::const_new();
@@ -55,13 +58,15 @@ impl Event {
 
 /// Runs `request`, and then the tasks that it spawned, to their end.
 pub fn run(request: impl Future<Output = ()>) {
+    let start = Instant::now();
+    let idle = move || wait_for_io((start.elapsed() / TICKS_PER_AGE).clamp(TICK_MIN, TICK_MAX));
     let mut builder = tokio::runtime::Builder::new_current_thread();
-    let runtime = builder.enable_time().on_thread_park(wait_for_io).build();
+    let runtime = builder.enable_time().on_thread_park(idle).build();
     let runtime = runtime.expect("a runtime without threads needs no resources");
     let work = async {
         request.await;
         while runtime.metrics().num_alive_tasks() > 0 {
-            tokio::time::sleep(TICK).await;
+            tokio::time::sleep(TICK_MIN).await;
         }
     };
     let resume = async {
@@ -81,14 +86,14 @@ pub fn run(request: impl Future<Output = ()>) {
 
 /// Blocks until some I/O is ready, for at most a tick. If no task waits for I/O, this returns at
 /// once, and tokio sleeps until its next timer.
-fn wait_for_io() {
+fn wait_for_io(tick: Duration) {
     let mut waiting = WAITING.take();
     waiting.retain(|(pollable, _)| pollable.strong_count() > 0);
     if waiting.is_empty() {
         return;
     }
     let pollables: Vec<_> = waiting.iter().filter_map(|(it, _)| it.upgrade()).collect();
-    let tick = monotonic_clock::subscribe_duration(TICK.as_nanos() as u64);
+    let tick = monotonic_clock::subscribe_duration(tick.as_nanos() as u64);
     let all: Vec<&Pollable> = pollables.iter().map(Arc::as_ref).chain([&tick]).collect();
     let ready = poll(&all);
     drop(pollables);
