@@ -7,13 +7,21 @@ use anyhow::Result;
 use std::path::Path;
 
 /// Checked separately, because their module names collide.
-const PYTHON_SOURCES: [&str; 5] = [
+const PYTHON_SOURCES: [&str; 9] = [
     "components/examples/languages/fraud-detection",
     "components/examples/languages/wish-list",
+    "host/templates/python/bookshop",
     "host/templates/python/export/service.py",
+    "host/templates/python/fastapi",
+    "host/templates/python/flask",
     "host/templates/python/http",
-    "host/templates/python/live.py",
+    "tests/frameworks/benchmark.py",
+    "tests/frameworks/python_support.py",
 ];
+
+/// Prints the Go files that are not formatted, and fails if there are any. The tests in
+/// `tests/frameworks` run `go vet`, which needs a generated module.
+const GOFMT: &str = "! gofmt -l host/templates/go/bookshop host/templates/go/http 2>&1 | grep .";
 
 /// Directories in `components/examples/languages`, with their test commands.
 const UNIT_TESTS: [(&str, &str, &[&str]); 4] = [
@@ -37,6 +45,8 @@ pub fn run(root: &Path) -> Result<bool> {
             "--ignore-missing-imports",
             "--check-untyped-defs",
             "--exclude=test_",
+            // The version that runs inside components.
+            "--python-version=3.14",
             "--cache-dir=target/mypy",
             source,
         ];
@@ -46,6 +56,10 @@ pub fn run(root: &Path) -> Result<bool> {
     for script in ["lint", "check"] {
         is_clean &= succeeds(program(&tools, "npm", &["run", "--silent", script]))?;
     }
+    let gofmt = ["-c", GOFMT];
+    is_clean &= succeeds(program(root, "sh", &gofmt))?;
+    let fakes = ["-m", "unittest", "test_python_fakes"];
+    is_clean &= succeeds(program(&root.join("tests/frameworks"), "python3", &fakes))?;
     for (service, tool, arguments) in UNIT_TESTS {
         let folder = root.join("components/examples/languages").join(service);
         is_clean &= succeeds(program(&folder, tool, arguments))?;
