@@ -5,7 +5,7 @@ import unittest
 import urllib.request
 
 import harness
-import python_support as support
+import support
 from harness import Application, until
 
 

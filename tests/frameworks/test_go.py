@@ -11,7 +11,7 @@ from pathlib import Path
 from unittest import mock
 
 import harness
-import python_support as support
+import support
 from harness import Application, until
 
 # -trimpath lets these commands share compiled packages with the service's build.

@@ -8,7 +8,7 @@ import unittest
 from collections.abc import Iterator
 
 import harness
-import python_support as support
+import support
 
 SHORTCUT = b"bookshop:file:/app/service.bundle.js"
 JSON = {"Content-Type": "application/json"}
@@ -29,7 +29,6 @@ class Hono(unittest.TestCase):
         app.write("hello/package.json", "\ufeff" + app.read("hello/package.json").replace("\n", "\r\n"))
         database = self.enterContext(support.postgres_server())
         grants = [f"http:127.0.0.1:{app.ports[8080]}", f"tcp:127.0.0.1:{database}"]
-        app.write("config/cluster.toml", app.read("config/cluster.toml").replace('instance = "pooled"', ""))
         app.configure(f'instance = "pooled"\ngrants = {grants}\nconfig = {{ greeting = "Tere" }}\nenv = {{ SHELF = "7", NODE_ENV = "staging" }}')
         app.configure(f'postgres = {{ default = "postgres://shop@127.0.0.1:{database}/postgres?sslmode=disable" }}')
 

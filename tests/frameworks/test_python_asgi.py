@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 import harness
-import python_support as support
+import support
 
 # docopt has no wheel, and the marker of six holds only for the component's Python.
 STARLETTE_REQUIREMENTS = 'starlette\nhttpx\npython-multipart\ndocopt\nsix; python_version >= "3.14"\n'

@@ -8,7 +8,7 @@ from contextlib import ExitStack
 from urllib.parse import urlencode
 
 import harness
-import python_support as support
+import support
 
 SETUP = """
 from probes import probes

@@ -15,7 +15,7 @@ from typing import Any
 import harness
 import test_rust
 from harness import Application, until
-from python_support import postgres_server
+from support import postgres_server
 
 MEGABYTE = bytes(range(256)) * 4096
 

@@ -16,7 +16,7 @@ const PYTHON_SOURCES: [&str; 9] = [
     "host/templates/python/flask",
     "host/templates/python/http",
     "tests/frameworks/benchmark.py",
-    "tests/frameworks/python_support.py",
+    "tests/frameworks/support.py",
 ];
 
 /// Prints the Go files that are not formatted, and fails if there are any. The tests in

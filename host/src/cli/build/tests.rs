@@ -131,6 +131,27 @@ async fn contents_decide_what_is_stale() {
 }
 
 #[tokio::test]
+async fn only_a_current_dev_build_is_refused_for_deployment() {
+    let (folder, os, said) = (folder("dev-build"), Os::real(), Said::default());
+    let wasm = folder.join("a.wasm");
+    let is_refused_after = async |command: &str| {
+        let build = BuildCommand {
+            command: command.to_owned(),
+            install: None,
+            watch: Vec::new(),
+            language: None,
+            folder: folder.clone(),
+        };
+        command::build("a", &build, &wasm, command::OutputMode::Own, &os, &said).await;
+        refuse_dev_build(&wasm, &RealDisk).is_err()
+    };
+    assert!(!is_refused_after("echo full > a.wasm").await);
+    assert!(is_refused_after("BOOKSHOP_DEV=1 echo quick > a.wasm").await);
+    RealDisk.write_atomic(&wasm, b"replaced").expect("written");
+    assert!(refuse_dev_build(&wasm, &RealDisk).is_ok());
+}
+
+#[tokio::test]
 async fn tools_are_installed_where_the_file_says_how() {
     let install = "mkdir bin && printf 'cp \"$1\" a.wasm' > bin/mill && chmod +x bin/mill";
     let said = expect![

@@ -189,9 +189,12 @@ impl Plan {
                 .map(|path| format!("http = {{ path = {path:?} }}")),
         );
         if recipe.is_pooled {
-            lines.push("instance = \"pooled\"                  # reuses instances, so the service does not start anew for every call".to_owned());
+            lines.push("instance = \"pooled\"                  # reuses instances, so the service does not start on every call".to_owned());
         }
-        if self.template.is_framework && !self.base().is_empty() {
+        // A framework application needs its path, unless the template writes it into the source.
+        let reads_path =
+            self.template.is_framework && self.template.language != Language::Typescript;
+        if reads_path && !self.base().is_empty() {
             lines.push(format!("env = {{ BASE_PATH = {:?} }}", self.base()));
         }
         lines.extend(settings.lines.iter().cloned());

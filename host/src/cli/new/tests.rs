@@ -1,5 +1,7 @@
+use super::interfaces::wit_folders;
 use super::*;
 use crate::cli::build::tests::folder;
+use crate::cli::wit::packages;
 use bookshop_os::disk::RealDisk;
 use clap::Parser;
 use expect_test::{Expect, expect};
@@ -76,7 +78,7 @@ fn an_application_begins_with_one_service() {
     expect![[r#"
         hello]
         http = { path = "/" }
-        instance = "pooled"                  # reuses instances, so the service does not start anew for every call
+        instance = "pooled"                  # reuses instances, so the service does not start on every call
 
         [service.hello.build]
         folder = "../hello"
@@ -180,10 +182,13 @@ fn a_framework_application_gets_a_store_and_knows_its_path() {
     let shop = root.join("shop");
     for name in Framework::value_variants().iter().map(argument) {
         new(&shop, &format!("{name} --framework {name}")).expect("added");
-        let settings = format!(
-            "env = {{ BASE_PATH = \"/{name}\" }}\nstores = {{ default = \"{name}-data\" }}\n"
+        let cluster = text(&shop.join(FILE));
+        assert!(
+            cluster.contains(&format!("stores = {{ default = \"{name}-data\" }}\n")),
+            "{cluster}"
         );
-        assert!(text(&shop.join(FILE)).contains(&settings), "{name}");
+        let is_set = cluster.contains(&format!("env = {{ BASE_PATH = \"/{name}\" }}\n"));
+        assert!(is_set || text(&shop.join(&name).join("service.ts")).contains("\"/hono\""));
     }
     for file in files(&shop) {
         assert!(!has_placeholder(&text(&shop.join(&file))), "{file}");

@@ -1,4 +1,4 @@
-"""Servers and checks that the Python suites share."""
+"""Servers and checks that the suites of all languages share."""
 
 import hashlib
 import http.server
@@ -68,7 +68,8 @@ def echo_server(certificate: Path | None = None) -> Iterator[int]:
 @contextmanager
 def postgres_server() -> Iterator[int]:
     """Yields the port of a temporary server with the user `shop`."""
-    programs = subprocess.run(["pg_config", "--bindir"], check=True, capture_output=True, text=True).stdout.strip()
+    # Debian keeps the server's programs off the PATH.
+    programs = Path(shutil.which("initdb") or max(Path("/usr/lib/postgresql").glob("*/bin/initdb"))).parent
     (port,) = free_ports(1)
     # PostgreSQL refuses to run as root.
     user = "nobody" if os.getuid() == 0 else None
