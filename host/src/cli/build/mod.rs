@@ -251,16 +251,18 @@ async fn wasm(
                 Some(reason) => stale.push((service, build.clone(), reason)),
                 None => staleness::adopt(disk, &wasm, &workspace),
             },
-            Some(Build::Command(build)) => match recipe::prepare(service, build, mode, disk) {
-                Ok(build) => match command::reason(disk, &wasm, &build) {
-                    Some(reason) => stale.push((service, Build::Command(build), reason)),
-                    None => command::adopt(disk, &wasm, &build),
-                },
-                Err(why) => {
-                    progress.say(&format!("{}: {why}", service.name));
-                    report.unbuilt.push(service.name.to_string());
+            Some(Build::Command(build)) => {
+                match recipe::prepare(config, service, build, mode, disk) {
+                    Ok(build) => match command::reason(disk, &wasm, &build) {
+                        Some(reason) => stale.push((service, Build::Command(build), reason)),
+                        None => command::adopt(disk, &wasm, &build),
+                    },
+                    Err(why) => {
+                        progress.say(&format!("{}: {why}", service.name));
+                        report.unbuilt.push(service.name.to_string());
+                    }
                 }
-            },
+            }
             None => {}
         }
     }

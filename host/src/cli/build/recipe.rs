@@ -6,9 +6,10 @@
 use crate::cli::adapter::Adapter;
 use crate::cli::build::record::Record;
 use crate::cli::failure::Failure;
-use bookshop_config::{BuildCommand, Language, ServiceConfig};
+use bookshop_config::{BuildCommand, Config, Language, ServiceConfig};
 use bookshop_os::Disk;
 use bookshop_runtime::digest;
+use bookshop_runtime::files::protected::ProtectedPaths;
 use std::path::Path;
 
 /// Allows a build program to take shortcuts, if it is set to 1.
@@ -52,8 +53,10 @@ pub(super) fn complete(
 /// Writes the adapter that the build needs, and returns the command to run.
 ///
 /// # Errors
-/// Returns a message if the adapter cannot be generated or written.
+/// Returns a message if the adapter cannot be generated or written, or the build would embed a
+/// private file.
 pub(super) fn prepare(
+    config: &Config,
     service: &ServiceConfig,
     build: &BuildCommand,
     mode: Mode,
@@ -63,6 +66,14 @@ pub(super) fn prepare(
         let folder = build.folder.display();
         return Err(format!(
             "{folder}, named in build.folder, is not a directory"
+        ));
+    }
+    if build.language == Some(Language::Python)
+        && let Some((path, what)) = ProtectedPaths::of(config).inside(&build.folder, disk)
+    {
+        return Err(format!(
+            "a Python component embeds its whole directory, but {} is {what}; move it out of build.folder",
+            path.display()
         ));
     }
     let (build, adapter) = complete(service, build, mode, disk)?;

@@ -9,6 +9,7 @@ use crate::cli::failure::Failure;
 use bookshop_config::{Config, ServiceConfig, ServiceName};
 use bookshop_control::components::digests;
 use bookshop_os::Os;
+use bookshop_runtime::files::embedded::EmbeddedFiles;
 use bookshop_runtime::files::protected::{ProtectedPaths, is_left_out};
 use bookshop_runtime::files::{ENTRY_BYTES, FilesError, MemoryDirectory, Node, ServiceFiles};
 use bookshop_runtime::{digest, short_digest};
@@ -92,6 +93,13 @@ fn parts_of(
     os: &Os,
 ) -> Result<PackedPaths, Failure> {
     let name = &service.name;
+    // A component whose files cannot be read does not load anywhere, and the hosts report why.
+    let embedded = EmbeddedFiles::read(&code).unwrap_or_default();
+    if let Some((path, what)) = protected.copied_into(&embedded, os.disk.as_ref()) {
+        return Err(Failure::failed(format!(
+            "{name}: its component embeds {path}, which is {what}; remove that file from its sources"
+        )));
+    }
     let given = ServiceFiles::read(
         &service.surroundings,
         service.limits.files_bytes,

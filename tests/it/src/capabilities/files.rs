@@ -96,6 +96,39 @@ async fn exec_and_inspect_see_embedded_files() {
 }
 
 #[tokio::test]
+async fn a_secret_is_neither_embedded_nor_packed() {
+    const SECRET: &str = "correct horse battery staple";
+    let keys = "config = { token = { file = \"app/token\" } }";
+    let application = |section: &str| {
+        let (file, _) = write_config_with(&["alpha"], KEYS, section);
+        std::fs::create_dir(file.with_file_name("app")).expect("made");
+        std::fs::write(file.with_file_name("app/token"), SECRET).expect("written");
+        file
+    };
+    let file = application(&service(
+        "hostile",
+        &hostile_with(&[("/a/copy", SECRET)]),
+        keys,
+    ));
+    let archive = file.with_file_name("out.tar").display().to_string();
+    let (is_packed, printed) = cli(&["pack"], &file, &["-o", &archive]).await;
+    assert!(!is_packed);
+    assert_parts(
+        &printed,
+        &["embeds /a/copy, which is a secret of a service"],
+    );
+
+    let build = "build = { folder = \"app\", language = \"python\" }";
+    let file = application(&format!("[service.page]\n{keys}\n{build}\n"));
+    let (is_built, printed) = cli(&["build"], &file, &[]).await;
+    assert!(!is_built);
+    assert_parts(
+        &printed,
+        &["app/token is a secret of a service; move it out"],
+    );
+}
+
+#[tokio::test]
 async fn dev_swaps_in_edited_files_without_compiling_and_forgets_old_components() {
     const REVISIONS_WITH_FILES: usize = 16;
     let wasm = hostile_with(&[("/page", "0")]);

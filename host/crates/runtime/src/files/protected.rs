@@ -5,6 +5,8 @@
 //! content. Names find the files of other clusters and of `run --data`. Content finds copies and
 //! hard links.
 
+use super::Node;
+use super::embedded::EmbeddedFiles;
 use crate::imports::capability;
 use bookshop_config::{Config, Secret, ServiceConfig, builtin};
 use bookshop_os::Disk;
@@ -58,6 +60,37 @@ impl ProtectedPaths {
             paths: folders.chain([certificates]).chain(secrets).collect(),
             services: config.services.clone(),
         }
+    }
+
+    /// Returns a private path in `folder`, with its description, for a build that embeds the whole
+    /// directory.
+    #[must_use]
+    pub fn inside(&self, folder: &Path, disk: &dyn Disk) -> Option<(PathBuf, &'static str)> {
+        self.guard(disk).around(&resolved(folder))
+    }
+
+    /// Returns an embedded file that is a copy of a private one, with the latter's description.
+    #[must_use]
+    pub fn copied_into(
+        &self,
+        files: &EmbeddedFiles,
+        disk: &dyn Disk,
+    ) -> Option<(String, &'static str)> {
+        let mut left = vec![(String::new(), files.root.as_ref()?)];
+        let guard = self.guard(disk);
+        while let Some((path, folder)) = left.pop() {
+            for (name, node) in &folder.entries {
+                match node {
+                    Node::Folder(below) => left.push((format!("{path}/{name}"), below)),
+                    Node::File(file) => {
+                        if let Some(what) = guard.content(&file.content) {
+                            return Some((format!("{path}/{name}"), what));
+                        }
+                    }
+                }
+            }
+        }
+        None
     }
 
     /// Resolves links and reads the current keys, tokens and secrets.
