@@ -20,6 +20,8 @@ class Hono(unittest.TestCase):
         self.app = app = harness.Application("javascript-hono", "--framework", "hono", hosts=3)
         app.edit("config/cluster.toml", "replicas = 1", "replicas = 3")
         self.assertIn("# pass 4", app.shell("npm test", "hello"))
+        # Unlike the application below, the template exports the result of `basePath`.
+        app.cli("build")
         app.cli("new", "greeter", "--lang", "javascript", "--export", "greeter")
         app.write("hello/wit/world.wit", "package service:hello;\nworld service {\n  import shop:greeter/greeter@0.1.0;\n}\n")
         app.cli("wit", "packages", "greeter/wit", "--sync", "--out", "hello/wit/deps")

@@ -50,10 +50,13 @@ function host(method, path) {
  * @param {any} application
  */
 function likeHono(application) {
-  if (!/^_?Hono\d*$/.test(application?.constructor?.name) || !application.router?.match) return undefined;
+  if (!/^_?Hono\d*$/.test(application?.constructor?.name) || !application.router?.match || !application.routes?.length) return undefined;
   // The engine compiles a regular expression on its first use.
   for (const { method, path } of application.routes) application.router.match(method === "ALL" ? "GET" : method, path);
-  return new application.constructor()
+  const empty = new application.constructor();
+  // `basePath` returns an instance of Hono's base class, whose constructor creates no router.
+  empty.router ??= new (application.router.activeRouter ?? application.router).constructor();
+  return empty
     .get("/", (/** @type {any} */ c) => c.text("text"))
     .use("/:name", (/** @type {unknown} */ _, /** @type {() => unknown} */ next) => next())
     .all("/:name", async (/** @type {any} */ c) => {
