@@ -11,7 +11,7 @@ import { chromium } from "playwright-core";
 
 const [suite, application, screenshot] = process.argv.slice(2);
 
-// The suite needs an origin of its own, because it also tests CORS.
+// The suite needs a separate origin, because it also tests CORS.
 const server = createServer(async (request, response) => {
   const path = new URL(request.url, "http://localhost").pathname;
   const content = await readFile(join(suite, path)).catch(() => null);

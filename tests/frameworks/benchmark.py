@@ -112,7 +112,7 @@ def peak_mebibytes(application: Application, url: str) -> float:
             peak = max(peak, int(Path(f"/proc/{pid}/smaps_rollup").read_text().partition("Pss:")[2].split()[0]))
             time.sleep(0.1)
     assert all(request.result() == b"done" for request in requests)
-    assert time.monotonic() - started < 6, "the requests did not all run at once"
+    assert time.monotonic() - started < 6, "the requests did not all run concurrently"
     return peak / 1024
 
 

@@ -19,7 +19,7 @@ CHECKS = 'export GOFLAGS=-trimpath; go test ./... && go vet ./... && GOOS=wasip1
 
 
 def create(name: str, *arguments: str, hosts: int = 1) -> Application:
-    """Creates an application whose modules come from a directory, into a cache of its own."""
+    """Creates an application whose modules come from a directory, into a separate cache."""
     app = Application(name, *arguments, hosts=hosts)
     app.environment |= {
         "GOPROXY": (app.root / "proxy").as_uri(),

@@ -5,7 +5,7 @@ import unittest
 
 import harness
 
-# The top level needs a running host, and it hides the error that tells it so during the build.
+# The top level needs a running host, and it catches the resulting error during the build.
 TOP_LEVEL = """import { config, store } from "./bookshop/index.js";
 
 let shelf = "unknown";

@@ -72,7 +72,7 @@ class Flask(unittest.TestCase):
         good = app.read("hello/probes.py")
         for mistake, message in (("def broken(:", "SyntaxError"), ("import absent", "cannot import absent"), ("undefined", "NameError")):
             app.write("hello/probes.py", f"{good}\n{mistake}\n")
-            harness.until(f"dev reports {message}", lambda: message in app.output())  # noqa: B023 - `until` calls it at once
+            harness.until(f"dev reports {message}", lambda: message in app.output())  # noqa: B023 - `until` calls it immediately
             self.assertEqual(app.request("/probe/version").text, "second")
         app.write("hello/probes.py", good)
         app.write("hello/large.txt", "x" * (40 << 20))

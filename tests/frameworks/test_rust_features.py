@@ -23,7 +23,7 @@ setUpModule = test_rust.setUpModule
 
 
 class Upstream(BaseHTTPRequestHandler):
-    """Echoes a POST. `/pair` answers only two requests at once, and `/never` answers none."""
+    """Echoes a POST. `/pair` waits for a second request, and `/never` does not respond."""
 
     pair = threading.Barrier(2)
 
@@ -130,7 +130,7 @@ class Features(unittest.TestCase):
             # The host reads the first 64 KiB before it calls a service.
             first = MEGABYTE[:70_000]
             connection.endheaders(b"%x\r\n%b\r\n" % (len(first), first))
-            # The response says `Connection: close`, so `connection` gives up its socket.
+            # The response has `Connection: close`, so `connection` closes its socket.
             with connection.sock.dup() as sender:
                 response = connection.getresponse()
                 self.assertEqual(response.read(len(first)), first)

@@ -61,7 +61,9 @@ fn assert_tested(service: &Path, language: &str) {
     let command = row.and_then(|row| row.split('|').nth(5)?.split('`').nth(1));
     let command = command.expect("the manual should list the language");
     let tested = Command::new("sh")
-        .args(["-c", command])
+        // C generates its bindings with the binary, which users have on their PATH.
+        .args(["-c", &format!("PATH=\"$PATH:${{0%/*}}\"; {command}")])
+        .arg(paths::program())
         .current_dir(service)
         .output();
     let tested = tested.expect("failed to run sh");

@@ -96,7 +96,7 @@ async fn proxy(Query(target): Query<Target>, mut request: Request) -> Result<Res
     bookshop::http::send(request).await // The line of a failed request.
 }
 
-/// Two requests at once, one of them from a task.
+/// Two concurrent requests, one of them from a task.
 async fn both(Query(target): Query<Target>) -> Result<Json<[Value; 2]>> {
     let task = tokio::spawn(bookshop::http::get(&target.url));
     let first = bookshop::http::get(&target.url).await?;
