@@ -37,14 +37,14 @@ impl Compiler {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use bookshop_os::{Os, process};
+    use bookshop_os::Os;
+    use bookshop_os::temp_dir::TemporaryDirectory;
 
     #[test]
-    #[allow(clippy::disallowed_methods, reason = "the test has no data directory")]
     fn only_the_latest_builds_of_each_file_keep_their_code() {
         let os = Os::real();
-        let folder = std::env::temp_dir().join(format!("bookshop-builds-{}", process::id()));
-        let compiler = Compiler::new("unused".into(), folder.clone(), os.clone());
+        let folder = TemporaryDirectory::new().unwrap();
+        let compiler = Compiler::new("unused".into(), folder.path().to_owned(), os.clone());
         let engine = crate::engine::compiler().unwrap();
         let code = |build: u8| compiler.path(&crate::digest(&[build]), &engine);
         let built = |wasm: &str, build: u8| {
@@ -55,8 +55,8 @@ mod tests {
         for build in [1, 2, 3, 4, 5, 6, 7, 8, 1, 9, 9, 10] {
             built("edited.wasm", build);
         }
-        let kept: Vec<u8> = (0..=10).filter(|build| code(*build).exists()).collect();
-        std::fs::remove_dir_all(folder).unwrap();
+        let is_kept = |build: &u8| os.disk.entry(&code(*build)).is_ok();
+        let kept: Vec<u8> = (0..=10).filter(is_kept).collect();
         assert_eq!(kept, [0, 1, 4, 5, 6, 7, 8, 9, 10]);
     }
 }
