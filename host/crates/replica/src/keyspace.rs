@@ -4,6 +4,7 @@
 //! | first byte | key | value |
 //! |---|---|---|
 //! | `d` | the service's key | the service's value |
+//! | `q` | a key of the SQL database | a page, or the database's header |
 //! | `m` | | [`Meta`] |
 //! | `r` | | [`Roster`](super::roster::Roster) |
 //! | `s` | hash of an idempotency key, 16 bytes | a session |
@@ -15,7 +16,7 @@
 //! | `o` | entry index (8 bytes), ordinal in the entry (4 bytes) | a message |
 //! | `p` | a slice | its [`Record`](super::slices::Record) |
 //!
-//! In a partition, the slice byte follows `d`, `t`, `v` and `o`, and is the first byte of a
+//! In a partition, the slice byte follows `d`, `q`, `t`, `v` and `o`, and is the first byte of a
 //! session's hash. A message's key ends with the partition that created it.
 //!
 //! Integers in keys are big-endian, so keys sort in numeric order.
@@ -30,6 +31,8 @@ pub const MIGRATED: u8 = b'v';
 pub const SLICE: u8 = b'p';
 /// Key prefix of the service's own keys.
 pub const DATA: u8 = b'd';
+/// Key prefix of the service's SQL database.
+pub const SQL: u8 = b'q';
 /// The key of [`Meta`].
 pub const META: &[u8] = b"m";
 /// The key of the group's roster.
@@ -49,6 +52,12 @@ pub const MESSAGE: u8 = b'o';
 
 /// The first half of the SHA-256 of an idempotency key. Sessions are looked up by it.
 pub type KeyHash = [u8; 16];
+
+/// Whether `key` holds the service's data, which counts towards `limits.storage`.
+#[must_use]
+pub fn is_data(key: &[u8]) -> bool {
+    matches!(key.first(), Some(&(DATA | SQL)))
+}
 
 /// Builds a key from a prefix byte and `key`.
 #[must_use]

@@ -4,17 +4,20 @@
 //! The code that runs a call creates it, and the guest's imports operate on it. It becomes
 //! [`Effects`] when the call succeeds. Dropping it rolls everything back.
 
-use super::entry::{ENTRY_BYTES_MAX, write_bytes};
-use super::keyspace::{DATA, MIGRATED, Meta, TIMER, prefixed, sliced};
+use super::entry::{ENTRY_BYTES_MAX, Write, write_bytes};
+use super::keyspace::{DATA, MIGRATED, Meta, SQL, TIMER, is_data, prefixed, sliced};
 use bookshop_storage::quota::Change;
-use bookshop_storage::state::{ReadError, View};
+use bookshop_storage::state::View;
 use bytes::Bytes;
 use std::collections::BTreeMap;
-use std::ops::Bound;
 
 mod effects;
+mod error;
+mod scan;
+mod sql;
 
 pub use effects::{Effects, Message, TimerRequest};
+pub use error::TransactionError;
 
 /// Maximum length of a service key in bytes: the state store's limit minus the group's prefix.
 pub const KEY_BYTES_MAX: usize = 4_000;
@@ -33,44 +36,10 @@ pub(crate) const MESSAGES_BYTES_MAX: u64 = 64 << 20;
 /// Space reserved in each entry for the group: the session's keys, and the evictions that make
 /// space for them.
 pub(super) const ENTRY_BYTES_RESERVED: usize = 16 << 10;
-/// Maximum bytes of one call's changes in its entry.
+/// Maximum bytes of a call's changes that fit in one entry.
 const CHANGES_BYTES_MAX: usize = ENTRY_BYTES_MAX - ENTRY_BYTES_RESERVED;
 /// Approximate overhead per pair. Counts towards `limits.storage`.
 const PAIR_BYTES: u64 = 64;
-
-/// The reason a write or read is refused. The call has no effect.
-#[derive(Debug, thiserror::Error)]
-pub enum TransactionError {
-    /// A query tried to write.
-    #[error(
-        "it is configured as a read-only query (replicated.queries) but tried to write; remove it from the list"
-    )]
-    ReadOnly,
-    /// A key, payload or tag is too long.
-    #[error("{what} has {bytes} bytes, at most {max} are allowed")]
-    TooLong {
-        /// The item that is too long.
-        what: &'static str,
-        /// The actual length.
-        bytes: usize,
-        /// The maximum length.
-        max: usize,
-    },
-    /// All changes together are too large for an entry.
-    #[error(
-        "it changes at least {bytes} bytes, but a log entry holds at most {CHANGES_BYTES_MAX}; change less in one call"
-    )]
-    TooLarge {
-        /// Bytes so far.
-        bytes: usize,
-    },
-    /// The service has reached a quota.
-    #[error("{0}")]
-    Full(String),
-    /// The stored state cannot be read. The host stops.
-    #[error(transparent)]
-    Read(#[from] ReadError),
-}
 
 /// Whether a call may write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -81,6 +50,13 @@ pub enum Access {
     Read,
 }
 
+/// A call's last write to a key.
+struct Written {
+    value: Option<Bytes>,
+    /// Whether the key existed before the call.
+    was_stored: bool,
+}
+
 /// One call's transaction.
 pub struct CallTransaction {
     view: View,
@@ -88,7 +64,14 @@ pub struct CallTransaction {
     access: Access,
     time_ms: u64,
     data_bytes_max: u64,
-    writes: BTreeMap<Bytes, Option<Bytes>>,
+    /// The service's `limits.writes`.
+    writes_bytes_max: usize,
+    writes: BTreeMap<Bytes, Written>,
+    /// The effect of `writes` on the service's storage usage.
+    change: Change,
+    /// `view` with this call's SQL writes, except for `sql_unapplied`.
+    sql_view: Option<View>,
+    sql_unapplied: Vec<Write>,
     timers: BTreeMap<String, Option<TimerRequest>>,
     messages: Vec<Message>,
     /// The new form of the state, if this call migrates it.
@@ -99,7 +82,8 @@ pub struct CallTransaction {
 
 impl CallTransaction {
     /// Starts a transaction on `view` at group time `time_ms`, for a service with a quota of
-    /// `data_bytes_max`.
+    /// `data_bytes_max`. Its changes must fit in one entry, unless
+    /// [`with_writes_limit`](Self::with_writes_limit) allows more.
     #[must_use]
     pub fn new(view: View, meta: Meta, time_ms: u64, data_bytes_max: u64, access: Access) -> Self {
         Self {
@@ -108,7 +92,15 @@ impl CallTransaction {
             access,
             time_ms,
             data_bytes_max,
+            writes_bytes_max: ENTRY_BYTES_MAX,
             writes: BTreeMap::new(),
+            change: Change {
+                before: meta.data_bytes,
+                after: meta.data_bytes,
+                ..Change::default()
+            },
+            sql_view: None,
+            sql_unapplied: Vec::new(),
             timers: BTreeMap::new(),
             messages: Vec::new(),
             form: None,
@@ -116,17 +108,38 @@ impl CallTransaction {
         }
     }
 
+    /// Sets the service's `limits.writes`.
+    #[must_use]
+    pub fn with_writes_limit(mut self, bytes_max: u64) -> Self {
+        self.writes_bytes_max = usize::try_from(bytes_max).unwrap_or(usize::MAX);
+        self
+    }
+
+    /// Returns the bytes that this call may still write. A write takes the length of its key and
+    /// its value, plus 8.
+    #[must_use]
+    pub fn writes_room(&self) -> usize {
+        if self.may_write() {
+            self.changes_bytes_max().saturating_sub(self.bytes)
+        } else {
+            0
+        }
+    }
+
     /// Returns a fresh transaction on the same state, without this one's changes.
     #[must_use]
     pub fn begin_anew(&self) -> Self {
         let (view, meta) = (self.view.clone(), self.meta);
-        Self::new(view, meta, self.time_ms, self.data_bytes_max, self.access)
+        Self {
+            writes_bytes_max: self.writes_bytes_max,
+            ..Self::new(view, meta, self.time_ms, self.data_bytes_max, self.access)
+        }
     }
 
     /// Adds the changes that another call made to the same state.
     ///
     /// # Errors
-    /// [`TransactionError::TooLarge`].
+    /// [`TransactionError::TooLarge`] or [`TransactionError::Read`].
     pub fn go_on(&mut self, effects: Effects) -> Result<(), TransactionError> {
         for (key, value) in effects.writes {
             self.write(key, value)?;
@@ -162,7 +175,8 @@ impl CallTransaction {
     pub fn set_migrated(&mut self, digest: &str, form: u64) -> Result<(), TransactionError> {
         self.form = Some(form);
         let digest = Bytes::copy_from_slice(digest.as_bytes());
-        self.write(self.key(MIGRATED, &[]), Some(digest))
+        self.write(self.key(MIGRATED, &[]), Some(digest))?;
+        Ok(())
     }
 
     /// Returns the group time, which is constant throughout the call.
@@ -190,7 +204,7 @@ impl CallTransaction {
     pub fn get(&self, key: &[u8]) -> Result<Option<Bytes>, TransactionError> {
         let key = self.key(DATA, key);
         if let Some(written) = self.writes.get(&key) {
-            return Ok(written.clone());
+            return Ok(written.value.clone());
         }
         Ok(self.view.get(&key)?)
     }
@@ -201,7 +215,8 @@ impl CallTransaction {
     /// See [`TransactionError`].
     pub fn set(&mut self, key: &[u8], value: Vec<u8>) -> Result<(), TransactionError> {
         check_length("the key", key.len(), KEY_BYTES_MAX)?;
-        self.write(self.key(DATA, key), Some(value.into()))
+        self.write(self.key(DATA, key), Some(value.into()))?;
+        Ok(())
     }
 
     /// Deletes `key` and returns whether it existed.
@@ -215,72 +230,6 @@ impl CallTransaction {
         }
         self.write(self.key(DATA, key), None)?;
         Ok(true)
-    }
-
-    /// Returns the first `limit` pairs from `low` (inclusive) to `high` (exclusive). With
-    /// `reverse`, returns the last ones in descending order.
-    ///
-    /// # Errors
-    /// [`TransactionError::Read`].
-    pub fn scan(
-        &self,
-        low: &[u8],
-        high: Option<&[u8]>,
-        limit: usize,
-        reverse: bool,
-    ) -> Result<Vec<(Bytes, Bytes)>, TransactionError> {
-        let low = self.key(DATA, low);
-        let high = match (high, self.meta.slice) {
-            (Some(high), _) => self.key(DATA, high),
-            (None, Some(slice)) => prefixed(DATA, &[slice.byte() + 1]),
-            (None, None) => Bytes::from_static(&[DATA + 1]),
-        };
-        let own = 1 + usize::from(self.meta.slice.is_some());
-        if high <= low {
-            return Ok(Vec::new());
-        }
-        let mut kept = self.view.scan(&low, Some(&high), reverse).peekable();
-        let range = (Bound::Included(low), Bound::Excluded(high));
-        let mut written: Box<dyn Iterator<Item = (&Bytes, &Option<Bytes>)>> = if reverse {
-            Box::new(self.writes.range(range).rev())
-        } else {
-            Box::new(self.writes.range(range))
-        };
-        let mut next_written = written.next();
-        let mut found = Vec::new();
-        while found.len() < limit {
-            let takes_written = match (kept.peek(), next_written) {
-                (Some(Err(_)), _) => false,
-                (Some(Ok((old, _))), Some((new, _))) => {
-                    if reverse {
-                        new >= old
-                    } else {
-                        new <= old
-                    }
-                }
-                (Some(Ok(_)), None) => false,
-                (None, Some(_)) => true,
-                (None, None) => break,
-            };
-            if !takes_written {
-                if let Some(pair) = kept.next() {
-                    let (key, value) = pair?;
-                    found.push((key.slice(own..), value));
-                }
-                continue;
-            }
-            if let Some((key, value)) = next_written {
-                // The call's own write shadows the stored value.
-                if matches!(kept.peek(), Some(Ok((old, _))) if old == key) {
-                    kept.next();
-                }
-                if let Some(value) = value {
-                    found.push((key.slice(own..), value.clone()));
-                }
-            }
-            next_written = written.next();
-        }
-        Ok(found)
     }
 
     /// Sets a timer.
@@ -338,34 +287,9 @@ impl CallTransaction {
     /// Returns the call's changes.
     ///
     /// # Errors
-    /// [`TransactionError::Full`] if the service's usage would grow and exceed a quota, or
-    /// [`TransactionError::Read`].
+    /// [`TransactionError::Full`] if the service's usage would grow and exceed a quota.
     pub fn finish(self) -> Result<Effects, TransactionError> {
-        let mut change = Change {
-            before: self.meta.data_bytes,
-            after: self.meta.data_bytes,
-            ..Change::default()
-        };
-        // The host's own records do not count towards the service's quota.
-        let own = self
-            .writes
-            .iter()
-            .filter(|(key, _)| key.first() == Some(&DATA));
-        for (key, value) in own {
-            let before = self.view.get(key)?;
-            change.added += u64::from(value.is_some() && before.is_none());
-            change.removed += u64::from(value.is_none() && before.is_some());
-            change.after = change
-                .after
-                .saturating_add(value.as_ref().map_or(0, |value| pair_bytes(key, value)))
-                .saturating_sub(before.map_or(0, |value| pair_bytes(key, &value)));
-        }
-        if !change.is_within(self.data_bytes_max) {
-            let (data, max) = (change.after, self.data_bytes_max);
-            return Err(TransactionError::Full(format!(
-                "the service would store {data} bytes, but its limit is {max}; raise limits.storage, or delete data"
-            )));
-        }
+        self.check_storage()?;
         let set = self.timers.values().flatten().count() as u64;
         if set > 0 && self.meta.timers.saturating_add(set) > TIMERS_MAX {
             let timers = self.meta.timers;
@@ -380,9 +304,10 @@ impl CallTransaction {
                 self.meta.messages
             )));
         }
+        let writes = self.writes.into_iter();
         Ok(Effects {
-            writes: self.writes.into_iter().collect(),
-            data_bytes: change.after,
+            writes: writes.map(|(key, written)| (key, written.value)).collect(),
+            data_bytes: self.change.after,
             timers: self.timers.into_iter().collect(),
             messages: self.messages,
             form: self.form,
@@ -400,14 +325,45 @@ impl CallTransaction {
         key
     }
 
-    fn write(&mut self, key: Bytes, value: Option<Bytes>) -> Result<(), TransactionError> {
+    /// Returns the call's previous write to `key`. A failed write changes nothing.
+    fn write(
+        &mut self,
+        key: Bytes,
+        value: Option<Bytes>,
+    ) -> Result<Option<Written>, TransactionError> {
         self.check_writable()?;
+        // The host's own records do not count towards the service's quota.
+        let counts = is_data(&key);
         // An overwritten key counts once.
-        let before = self.writes.get(&key);
-        let before = before.map_or(0, |before| write_bytes(&key, before.as_ref()));
-        self.change_room(before, write_bytes(&key, value.as_ref()))?;
-        self.writes.insert(key, value);
-        Ok(())
+        let (old, was_stored, room) = match self.writes.get(&key) {
+            Some(Written { value, was_stored }) => {
+                let room = write_bytes(&key, value.as_ref());
+                (value.clone(), *was_stored, room)
+            }
+            None if counts => {
+                let stored = self.view.get(&key)?;
+                let was_stored = stored.is_some();
+                (stored, was_stored, 0)
+            }
+            None => (None, false, 0),
+        };
+        self.change_room(room, write_bytes(&key, value.as_ref()))?;
+        if counts {
+            let size = |value: &Option<Bytes>| value.as_ref().map_or(0, |it| pair_bytes(&key, it));
+            let change = &mut self.change;
+            change.after = (change.after + size(&value)).saturating_sub(size(&old));
+            let keys = if was_stored {
+                &mut change.removed
+            } else {
+                &mut change.added
+            };
+            let differs = |value: &Option<Bytes>| u64::from(value.is_some() != was_stored);
+            *keys = *keys + differs(&value) - differs(&old);
+        }
+        if key.first() == Some(&SQL) {
+            self.sql_unapplied.push((key.clone(), value.clone()));
+        }
+        Ok(self.writes.insert(key, Written { value, was_stored }))
     }
 
     fn change_timer(
@@ -429,11 +385,30 @@ impl CallTransaction {
     /// Updates the entry size when an item changes from `before` to `after` bytes.
     fn change_room(&mut self, before: usize, after: usize) -> Result<(), TransactionError> {
         let bytes = self.bytes.saturating_sub(before).saturating_add(after);
-        if bytes > CHANGES_BYTES_MAX {
-            return Err(TransactionError::TooLarge { bytes });
+        let max = self.changes_bytes_max();
+        if bytes > max {
+            return Err(TransactionError::TooLarge { bytes, max });
         }
         self.bytes = bytes;
         Ok(())
+    }
+
+    /// A limit of at most one entry includes the group's share of that entry.
+    fn changes_bytes_max(&self) -> usize {
+        match self.writes_bytes_max {
+            max @ ..=ENTRY_BYTES_MAX => max.min(CHANGES_BYTES_MAX),
+            max => max,
+        }
+    }
+
+    fn check_storage(&self) -> Result<(), TransactionError> {
+        let (data, max) = (self.change.after, self.data_bytes_max);
+        if self.change.is_within(max) {
+            return Ok(());
+        }
+        Err(TransactionError::Full(format!(
+            "the service would store {data} bytes, but its limit is {max}; raise limits.storage, or delete data"
+        )))
     }
 
     fn check_writable(&self) -> Result<(), TransactionError> {

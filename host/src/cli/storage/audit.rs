@@ -7,7 +7,7 @@ use crate::cli::output::{self, Style};
 use crate::cli::table::Table;
 use bookshop_config::HostName;
 use bookshop_os::Os;
-use bookshop_replica::keyspace::{DATA, MESSAGE, SESSION, TIMER};
+use bookshop_replica::keyspace::{DATA, MESSAGE, SESSION, SQL, TIMER};
 use bookshop_storage::state::View;
 use bookshop_types::error_chain::chain;
 use clap::Args;
@@ -164,6 +164,7 @@ impl HostAudit {
 fn count(service: &Service) -> Result<(ServiceAudit, Vec<String>), String> {
     let (view, meta, position) = service.group.committed();
     let (keys, bytes) = pairs(view, DATA)?;
+    let bytes = bytes + pairs(view, SQL)?.1;
     let audit = ServiceAudit {
         service: service.name.clone(),
         position,

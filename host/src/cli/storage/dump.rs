@@ -336,6 +336,7 @@ impl WriteDump {
             Some((&keyspace::MIGRATED, rest)) => ("migrated", rest),
             Some((&keyspace::SLICE, rest)) => ("slice", rest),
             Some((&DATA, rest)) => ("key", rest),
+            Some((&keyspace::SQL, rest)) => ("sql", rest),
             Some((&SESSION, rest)) => ("session", rest),
             Some((&(keyspace::SESSION_ORDER | keyspace::EXPIRED_ORDER), rest)) => {
                 ("session-order", rest)

@@ -147,7 +147,7 @@ async fn a_call_that_changes_too_much_at_once_changes_nothing() {
         "trapped",
         &[
             "keeper",
-            "a log entry holds at most 1032192",
+            "at most 1032192; change less in one call, or raise limits.writes",
             "change less in one call",
         ],
     );

@@ -3,7 +3,7 @@
 
 use super::super::bytes::InvalidRecord;
 use super::super::draft::{Draft, DraftError};
-use super::super::keyspace::{DATA, MESSAGE, MIGRATED, MessageId, SESSION, TIMER};
+use super::super::keyspace::{DATA, MESSAGE, MIGRATED, MessageId, SESSION, SQL, TIMER};
 use super::super::transaction::pair_bytes;
 use super::super::{messages, sessions, timers};
 use bookshop_storage::state::View;
@@ -12,11 +12,11 @@ use bytes::Bytes;
 
 /// A sorted set of key prefixes.
 pub(super) type Kinds = &'static [u8];
-pub(super) const ALL: Kinds = &[DATA, MESSAGE, SESSION, TIMER, MIGRATED];
+pub(super) const ALL: Kinds = &[DATA, MESSAGE, SQL, SESSION, TIMER, MIGRATED];
 /// Data that triggers no work, and so can stay in two partitions for a long time.
-pub(super) const INERT: Kinds = &[DATA, SESSION];
+pub(super) const INERT: Kinds = &[DATA, SQL, SESSION];
 /// Sessions are left to expire.
-pub(super) const DELETED: Kinds = &[DATA, MESSAGE, TIMER, MIGRATED];
+pub(super) const DELETED: Kinds = &[DATA, MESSAGE, SQL, TIMER, MIGRATED];
 pub(super) const NOTHING: Kinds = &[];
 
 /// Fixed overhead per pair.
@@ -117,7 +117,7 @@ fn change(
     new: Option<Bytes>,
 ) -> Result<(), DraftError> {
     match (key[0], new) {
-        (DATA, new) => {
+        (DATA | SQL, new) => {
             let room = |value: Option<&Bytes>| value.map_or(0, |value| pair_bytes(&key, value));
             let bytes = draft.meta.data_bytes + room(new.as_ref());
             draft.meta.data_bytes = bytes.saturating_sub(room(old));

@@ -2,7 +2,7 @@
 //! counters match its contents.
 
 use bookshop_replica::keyspace::{
-    DATA, EXPIRED_ORDER, MESSAGE, MIGRATED, SESSION, SESSION_ORDER, TIMER, TIMER_ORDER,
+    EXPIRED_ORDER, MESSAGE, MIGRATED, SESSION, SESSION_ORDER, TIMER, TIMER_ORDER, is_data,
 };
 use bookshop_replica::published::Snapshot;
 use bookshop_replica::slices::Stage;
@@ -18,11 +18,12 @@ pub(crate) fn check(partition: &Snapshot) -> Result<(), String> {
     for pair in partition.view.scan(&[], None, false) {
         let (key, value) = pair.map_err(|error| error.to_string())?;
         keys[usize::from(key[0])] += 1;
-        if key[0] == DATA {
+        if is_data(&key) {
             data_bytes += pair_bytes(&key, &value);
         }
         let stage = || partition.stage(Slice::of_key(&key[1..])?);
-        if [DATA, MESSAGE, TIMER, MIGRATED].contains(&key[0]) && stage() != Some(Stage::Owned) {
+        let moves = is_data(&key) || [MESSAGE, TIMER, MIGRATED].contains(&key[0]);
+        if moves && stage() != Some(Stage::Owned) {
             return Err(format!(
                 "{key:?} is left over from a slice that is {:?}",
                 stage()
