@@ -1,6 +1,6 @@
 //! Builds the WebAssembly components embedded in the binary: the consensus component, the cluster
-//! state service, the store service and, with the `demo` feature, the shop and the course
-//! applications.
+//! state service, the store and database services and, with the `demo` feature, the shop and the
+//! course applications.
 //!
 //! The published package contains the built components instead of their sources:
 //! `cargo xtask package` puts them in the `built` directory.
@@ -27,7 +27,7 @@ struct Embedded {
     sources: &'static [&'static str],
 }
 
-const EMBEDDED: [Embedded; 3] = [
+const EMBEDDED: [Embedded; 4] = [
     Embedded {
         package: "raft-engine",
         target: "wasm32-unknown-unknown",
@@ -66,6 +66,18 @@ const EMBEDDED: [Embedded; 3] = [
             "wit/deps/config.wit",
             "wit/platform",
             "wit/store",
+        ],
+    },
+    Embedded {
+        package: "sql-database",
+        target: "wasm32-wasip2",
+        file: "sql_database.wasm",
+        sources: &[
+            "components/platform/database/src",
+            "components/platform/database/Cargo.toml",
+            "components/small_stack.rs",
+            "wit/database",
+            "wit/platform",
         ],
     },
 ];

@@ -268,6 +268,7 @@ fn service(config: ServiceConfig, os: &Os) -> Service {
         files: Files::default(),
         closed: Arc::new([]),
         stores: BTreeMap::new(),
+        databases: BTreeMap::new(),
         figures: CallStats::default(),
         callers: Callers::default(),
         metrics: Metrics::default(),

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 pub const PROGRAM: &str = "bookshop-host";
 
 /// Packages that the host builds and embeds itself.
-const EMBEDDED: [&str; 3] = ["control", "raft-engine", "store"];
+const EMBEDDED: [&str; 4] = ["control", "raft-engine", "sql-database", "store"];
 
 /// Directories of packages that compile to WebAssembly.
 const GUESTS: [&str; 2] = ["components", "tests/fixtures"];

@@ -1,8 +1,8 @@
 //! The built-in components, and the implicit `control` service that stores the cluster's own state.
 //!
 //! This module defines the code, placement and limits of `control`. `bookshop_control` installs the
-//! code where hosts load it from, and calls the service. The other built-in services are stores,
-//! which [`keyvalue`](super::capabilities::keyvalue) reads from the cluster file.
+//! code where hosts load it from, and calls the service. The other built-in services are stores
+//! and databases, which [`capabilities`](super::capabilities) reads from the cluster file.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -48,6 +48,13 @@ pub static STORE: Code = Code {
     file: OnceLock::new(),
 };
 
+/// The component that implements a database: `components/platform/database`.
+pub static DATABASE: Code = Code {
+    name: "database",
+    bytes: bookshop_embedded::DATABASE,
+    file: OnceLock::new(),
+};
+
 impl Code {
     /// Returns the component's file name. It includes the digest, because two host versions may
     /// share a data root.
@@ -64,6 +71,9 @@ pub const INTERFACE: &str = "bookshop:control/registry@0.1";
 
 /// The interface of stores.
 pub const STORE_INTERFACE: &str = "bookshop:store/keys@0.1";
+
+/// The interface of databases.
+pub const DATABASE_INTERFACE: &str = "bookshop:database/requests@0.1";
 
 /// Read-only functions of a store.
 const STORE_QUERIES: [&str; 3] = ["get", "scan", "size"];
@@ -138,6 +148,11 @@ pub(super) fn store_queries() -> Vec<Query> {
     queries(STORE_INTERFACE, &STORE_QUERIES)
 }
 
+/// Returns the read-only functions of a database as queries.
+pub(super) fn database_queries() -> Vec<Query> {
+    queries(DATABASE_INTERFACE, &["read"])
+}
+
 fn queries(interface: &str, functions: &[&str]) -> Vec<Query> {
     let interface = without_version(interface);
     let query = |function: &&str| {
@@ -167,6 +182,7 @@ pub(super) fn folder(data: &Path) -> PathBuf {
 pub(super) fn code(service: &ServiceConfig, has_control: bool) -> Option<&'static Code> {
     match &service.store {
         Some(_) => Some(&STORE),
+        None if service.is_database() => service.migrations().is_none().then_some(&DATABASE),
         None => (has_control && service.name.as_str() == CONTROL).then_some(&REGISTRY),
     }
 }

@@ -31,6 +31,8 @@ pub enum Callers {
     Named(Vec<ServiceName>),
     /// The services that list this store in `stores`, and hosts acting for operators.
     Users(Vec<ServiceName>),
+    /// The services that list this database in `databases`, and hosts acting for operators.
+    DatabaseUsers(Vec<ServiceName>),
 }
 
 impl Callers {
@@ -57,11 +59,15 @@ impl Callers {
                     )
                 })
             }
-            Self::Users(names) => {
+            Self::Users(names) | Self::DatabaseUsers(names) => {
+                let (noun, command) = match self {
+                    Self::Users(_) => ("store", "store"),
+                    _ => ("database", "sql"),
+                };
                 let is_user = names.iter().any(|name| name.as_str() == caller);
                 (!is_user && !caller.starts_with(HOSTS)).then(|| {
                     format!(
-                        "{caller} may not use it: a store is available only to services that list it in stores, and to operators through `bookshop-host store`"
+                        "{caller} may not use it: a {noun} is available only to services that list it in {noun}s, and to operators through `bookshop-host {command}`"
                     )
                 })
             }
@@ -72,7 +78,7 @@ impl Callers {
     #[must_use]
     pub fn names(&self) -> Option<&[ServiceName]> {
         match self {
-            Self::All | Self::Hosts | Self::Users(_) => None,
+            Self::All | Self::Hosts | Self::Users(_) | Self::DatabaseUsers(_) => None,
             Self::Named(names) => Some(names),
         }
     }

@@ -52,6 +52,8 @@ pub enum Kind {
     Queries,
     /// A table that maps bucket names to store names.
     Stores,
+    /// A table that maps the names that a component opens to database names.
+    Databases,
     /// The address of a telemetry collector.
     Collector,
 }
@@ -85,6 +87,7 @@ impl Kind {
             }
             Self::Queries => "list of \"INTERFACE\", \"INTERFACE.FUNCTION\"",
             Self::Stores => "table of store names, { BUCKET = \"STORE\" }",
+            Self::Databases => "table of database names, { NAME = \"DATABASE\" }",
             Self::Collector => {
                 "\"grpc://HOST:PORT\" or \"http://HOST:PORT/PATH\"; grpcs and https for TLS"
             }
@@ -100,7 +103,8 @@ impl Kind {
             | Self::Texts
             | Self::Count
             | Self::Boolean
-            | Self::Stores => value.to_owned(),
+            | Self::Stores
+            | Self::Databases => value.to_owned(),
             Self::Hosts
             | Self::Callers
             | Self::Grants
@@ -222,6 +226,11 @@ impl Kind {
                 "an interface or function name",
                 "namespace:package/interface or namespace:package/interface.function in kebab-case, with or without @version",
                 "bookshop:shop/order-queue.depth",
+            ),
+            Self::Databases => (
+                "a table of databases",
+                "each name that the component opens, with the database it maps to",
+                "{ default = \"shop\" }",
             ),
             Self::Stores => (
                 "a table of stores",

@@ -25,6 +25,7 @@ pub mod capabilities;
 mod chaos;
 mod cluster;
 mod collector;
+mod component;
 pub mod duration;
 mod environment;
 mod error;
@@ -59,6 +60,7 @@ pub use capabilities::keyvalue::{DEFAULT_BUCKET, Store};
 pub use chaos::Chaos;
 pub use cluster::Cluster;
 pub use collector::{Collector, Protocol};
+pub use component::{PinnedComponent, PulledComponent};
 pub use environment::GuestEnvironment;
 pub use error::{ConfigError, InvalidValue, Problem};
 pub use grant::{Grant, HttpReach};
@@ -71,13 +73,11 @@ pub use partitions::{GroupName, Partitions};
 pub use reference::reference;
 pub use replicated::{Query, Replicated};
 pub use secret::{Secret, Table};
-pub use service::{
-    Http, InstanceMode, PinnedComponent, PulledComponent, ServiceConfig, StorageMode,
-};
+pub use service::{Http, InstanceMode, ServiceConfig, StorageMode};
 pub use swap::Swap;
 pub use telemetry::Telemetry;
 
-use capabilities::{CAPABILITIES, keyvalue};
+use capabilities::{CAPABILITIES, keyvalue, sql};
 use error::{KeyLocation, Report};
 use host::RawHost;
 use section::Section;
@@ -92,8 +92,8 @@ pub struct Config {
     pub cluster: Cluster,
     /// The hosts, in file order. Never empty.
     pub hosts: Vec<Host>,
-    /// The services, sorted by name. Includes the stores, and `control` if `cluster.control` is
-    /// set.
+    /// The services, sorted by name. Includes the stores and databases, and `control` if
+    /// `cluster.control` is set.
     pub services: Vec<ServiceConfig>,
     /// Call tracing and export settings.
     pub telemetry: Telemetry,
@@ -164,7 +164,7 @@ impl Config {
         self.cluster.data_called_home = None;
         let has_control = self.cluster.control;
         for service in &mut self.services {
-            if builtin::code(service, has_control).is_some() {
+            if service.is_database() || builtin::code(service, has_control).is_some() {
                 service.folder = builtin::folder(data);
             }
             if let Some(pulled) = &mut service.pulled {
@@ -182,14 +182,15 @@ impl Config {
         }
     }
 
-    /// Returns the services that are not built in.
+    /// Returns the services that are not built in. These include databases with migrations.
     pub fn own_services(&self) -> impl Iterator<Item = &ServiceConfig> {
         self.services
             .iter()
             .filter(|service| !self.is_builtin(service))
     }
 
-    /// Returns whether a service's component is built in, as for `control` and stores.
+    /// Returns whether a service's component is built in, as for `control`, stores and databases
+    /// without migrations.
     #[must_use]
     pub fn is_builtin(&self, service: &ServiceConfig) -> bool {
         self.builtin_code(service).is_some()
@@ -290,6 +291,10 @@ impl RawConfig {
             check_name(name.as_ref(), &section);
             keyvalue::read_store(name, section)
         };
+        let read_database = |(name, section): (Option<ServiceName>, Section<'_>)| {
+            check_name(name.as_ref(), &section);
+            sql::read_database(name, section, folder)
+        };
         let raw = Self {
             hosts: root
                 .children("host")
@@ -301,6 +306,11 @@ impl RawConfig {
                 .into_iter()
                 .map(read_service)
                 .chain(root.named("store", "NAME").into_iter().map(read_store))
+                .chain(
+                    root.named("database", "NAME")
+                        .into_iter()
+                        .map(read_database),
+                )
                 .collect(),
             telemetry: Telemetry::read(root.child("telemetry")),
             chaos: Chaos::read(root.child("chaos")),
@@ -322,9 +332,9 @@ impl RawConfig {
         let cluster = self.cluster?;
         let builtin = builtin::folder(&cluster.data);
         let services = self.services.into_iter().map(|service| {
-            let folder = match &service.store {
-                Some(_) => &builtin,
-                None => folder,
+            let folder = match service.noun() {
+                service::NOUN => folder,
+                _ => &builtin,
             };
             service.complete(folder, &names, &cluster.data)
         });

@@ -29,6 +29,8 @@ pub struct Limits {
     pub scratch_bytes: u64,
     /// Storage size, in bytes: 4 KiB to 64 GiB, default 64 MiB.
     pub storage_bytes: u64,
+    /// Size of the writes of one command, in bytes: 1 MiB to 1 GiB, default 1 MiB.
+    pub writes_bytes: u64,
     /// Size of files, embedded files and standard input per host, in bytes: 4 KiB to 16 GiB,
     /// default 64 MiB.
     pub files_bytes: u64,
@@ -51,6 +53,7 @@ impl Limits {
             result_bytes: section.size("result"),
             scratch_bytes: section.size("scratch"),
             storage_bytes: section.size("storage"),
+            writes_bytes: section.size("writes"),
             files_bytes: section.size("files"),
             tmp_bytes: section.size("tmp"),
             log_lines_per_second: section.count("log-lines-per-second"),
@@ -86,6 +89,7 @@ mod tests {
                 result_bytes: 1048576,
                 scratch_bytes: 16777216,
                 storage_bytes: 67108864,
+                writes_bytes: 1048576,
                 files_bytes: 67108864,
                 tmp_bytes: 67108864,
                 log_lines_per_second: 1000,

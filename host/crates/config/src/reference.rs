@@ -392,6 +392,13 @@ const CORE_KEYS: &[KeyDoc] = &[
     )
     .within("4KiB", "64GiB"),
     KeyDoc::default(
+        "service.NAME.limits.writes",
+        Kind::Size,
+        "1MiB",
+        "Maximum size of the writes, timers and messages of one command. A command that exceeds it fails and has no effect. Applies only with replicated.",
+    )
+    .within("1MiB", "1GiB"),
+    KeyDoc::default(
         "service.NAME.limits.files",
         Kind::Size,
         "64MiB",

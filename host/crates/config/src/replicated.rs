@@ -147,8 +147,8 @@ impl RawReplicated {
         }
     }
 
-    /// Reads the replica count from a store's section, and takes all other settings from `rest`.
-    pub(crate) fn of_store(section: &Section<'_>, rest: Replicated) -> Self {
+    /// Reads the replica count of a store or database, and takes all other settings from `rest`.
+    pub(crate) fn of_data_service(section: &Section<'_>, rest: Replicated) -> Self {
         let replicas = section.number("replicas", replicas);
         Self {
             place: section.place.clone(),

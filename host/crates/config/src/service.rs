@@ -6,8 +6,10 @@ use std::path::{Path, PathBuf};
 use super::artifact::{Artifact, SCHEME};
 use super::build::{Build, RawBuild};
 use super::callers::{self, Callers};
-use super::capabilities::keyvalue::Store;
-use super::capabilities::{CAPABILITIES, Capabilities, ServiceSource};
+use super::capabilities::data_service::RawUses;
+use super::capabilities::keyvalue::{self, Store};
+use super::capabilities::{CAPABILITIES, Capabilities, ServiceSource, sql};
+use super::component::{PinnedComponent, PulledComponent};
 use super::environment::{GuestEnvironment, RawGuestEnvironment};
 use super::error::{InvalidValue, KeyLocation, LocatedValue};
 use super::grant::Grant;
@@ -75,10 +77,10 @@ pub struct ServiceConfig {
 }
 
 impl ServiceConfig {
-    /// Returns the section's name in the file: `service` or `store`.
+    /// Returns the section's name in the file: `service`, `store` or `database`.
     #[must_use]
     pub fn noun(&self) -> &'static str {
-        noun(self.store.as_ref())
+        noun(self.store.as_ref(), &self.capabilities)
     }
 
     /// Returns the component's path. For a cargo build, the path is in `cargo_target` and may not
@@ -130,39 +132,6 @@ impl ServiceConfig {
         self.links
             .get(interface)
             .or_else(|| self.links.get(without_version))
-    }
-}
-
-/// A component identified by its content.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PinnedComponent {
-    /// The sha256 digest in hexadecimal.
-    pub digest: String,
-    /// The component's path.
-    pub path: PathBuf,
-}
-
-/// A component from a registry.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PulledComponent {
-    /// The reference in the cluster file.
-    pub artifact: Artifact,
-    /// The local path once the component has been fetched.
-    pub path: PathBuf,
-}
-
-/// Directory of pulled components, relative to the data root. It is not a valid host name, so it
-/// cannot collide with a host's directory.
-const PULLED: &str = "pulled.d";
-
-impl PulledComponent {
-    /// Locates an artifact in the data directory `data`.
-    #[must_use]
-    pub fn new(artifact: Artifact, data: &Path) -> Self {
-        Self {
-            path: data.join(PULLED).join(artifact.file()),
-            artifact,
-        }
     }
 }
 
@@ -226,20 +195,25 @@ pub(super) struct RawService {
     pub capabilities: Capabilities,
     pub links: Vec<(InterfaceName, LocatedValue<ServiceName>)>,
     pub store: Option<Store>,
-    pub stores: Vec<(String, LocatedValue<ServiceName>)>,
+    pub stores: RawUses,
+    pub databases: RawUses,
 }
 
-fn noun(store: Option<&Store>) -> &'static str {
-    match store {
-        Some(_) => "store",
-        None => "service",
+/// The name of a service's own section.
+pub(super) const NOUN: &str = "service";
+
+fn noun(store: Option<&Store>, capabilities: &Capabilities) -> &'static str {
+    match (store, &capabilities.sql.database) {
+        (Some(_), _) => keyvalue::NOUN,
+        (None, Some(_)) => sql::NOUN,
+        (None, None) => NOUN,
     }
 }
 
 impl RawService {
-    /// Returns the section's name in the file: `service` or `store`.
+    /// Returns the section's name in the file: `service`, `store` or `database`.
     pub(crate) fn noun(&self) -> &'static str {
-        noun(self.store.as_ref())
+        noun(self.store.as_ref(), &self.capabilities)
     }
 
     pub(crate) fn read(name: Option<ServiceName>, section: Section<'_>, folder: &Path) -> Self {
@@ -275,6 +249,7 @@ impl RawService {
                 .collect(),
             store: None,
             stores: Vec::new(),
+            databases: Vec::new(),
         };
         let source = ServiceSource {
             section: &section,

@@ -8,6 +8,7 @@ use expect_test::{Expect, expect};
 use super::*;
 
 mod control;
+mod databases;
 mod elsewhere;
 mod mistakes;
 mod replicated;
@@ -190,6 +191,7 @@ fn every_key_is_read() {
                 result_bytes: 2097152,
                 scratch_bytes: 8192,
                 storage_bytes: 1073741824,
+                writes_bytes: 1048576,
                 files_bytes: 67108864,
                 tmp_bytes: 67108864,
                 log_lines_per_second: 0,
@@ -244,6 +246,10 @@ fn every_key_is_read() {
                         ),
                     },
                     connections: 3,
+                },
+                sql: Sql {
+                    database: None,
+                    databases: {},
                 },
             },
             links: {
@@ -380,16 +386,16 @@ fn with(doc: &KeyDoc, value: &str) -> String {
             line("service.NAME.replicated")
         );
     }
-    if doc.key.starts_with("store.NAME.") {
+    if let Some((noun @ ("store" | "database"), _)) = doc.key.split_once(".NAME.") {
         let replicas = if doc.name() == "replicas" {
             ""
         } else {
             "replicas = 1\n"
         };
         return format!(
-            "{base}[store.echo]\n{replicas}{}[store.echo.limits]\n{}",
-            line("store.NAME"),
-            line("store.NAME.limits")
+            "{base}[{noun}.echo]\n{replicas}{}[{noun}.echo.limits]\n{}",
+            line(&format!("{noun}.NAME")),
+            line(&format!("{noun}.NAME.limits"))
         );
     }
     format!(

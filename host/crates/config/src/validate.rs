@@ -9,7 +9,7 @@ use super::error::{LocatedValue, Report};
 use super::grant::Grant;
 use super::host::RawHost;
 use super::name::HostName;
-use super::service::{RawHosts, RawService};
+use super::service::{NOUN, RawHosts, RawService};
 use super::suggestion::nearest;
 
 /// Reports all inconsistencies. A partially parsed host or service still counts as defined, so that
@@ -204,7 +204,7 @@ fn this_machine(host: &str) -> Option<IpAddr> {
 }
 
 fn callers_exist(service: &RawService, services: &[RawService], report: &Report<'_>) {
-    let known: Vec<&str> = named(services, false).chain([API]).collect();
+    let known: Vec<&str> = named(services, NOUN).chain([API]).collect();
     for caller in service.callers.iter().flatten() {
         if !known.contains(&caller.value.as_str()) {
             report.add(
@@ -216,7 +216,7 @@ fn callers_exist(service: &RawService, services: &[RawService], report: &Report<
 }
 
 fn links_lead_somewhere(service: &RawService, services: &[RawService], report: &Report<'_>) {
-    let known: Vec<&str> = named(services, false).collect();
+    let known: Vec<&str> = named(services, NOUN).collect();
     for (_, to) in &service.links {
         if !known.contains(&to.value.as_str()) {
             report.add(
@@ -227,11 +227,11 @@ fn links_lead_somewhere(service: &RawService, services: &[RawService], report: &
     }
 }
 
-/// Returns the names of the stores, or of the services that are not stores.
-pub(super) fn named(services: &[RawService], are_stores: bool) -> impl Iterator<Item = &str> {
+/// Returns the names of the sections of the kind `noun`.
+pub(super) fn named<'a>(services: &'a [RawService], noun: &str) -> impl Iterator<Item = &'a str> {
     services
         .iter()
-        .filter(move |service| service.store.is_some() == are_stores)
+        .filter(move |service| service.noun() == noun)
         .filter_map(|service| Some(service.name.as_ref()?.as_str()))
 }
 

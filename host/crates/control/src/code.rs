@@ -29,7 +29,7 @@ pub fn write(config: &Config, os: &Os) -> Result<(), CodeError> {
         };
         // Cargo does not build it, so the target directory is irrelevant.
         let path = service.wasm_path(Path::new(""));
-        // All stores share one component.
+        // All stores share one component, and so do all databases without migrations.
         if !written.contains(&path) {
             write_one(&path, code.bytes, os)?;
             written.push(path);

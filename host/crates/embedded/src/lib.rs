@@ -8,6 +8,9 @@ pub static CONTROL: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/control.wa
 /// `components/platform/store`, which implements `[store.NAME]`.
 pub static STORE: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/store.wasm"));
 
+/// `components/platform/database`, which implements `[database.NAME]`.
+pub static DATABASE: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/sql_database.wasm"));
+
 /// `components/platform/raft`, as a core module.
 pub static RAFT: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/raft_engine.wasm"));
 

@@ -146,7 +146,8 @@ fn slots(
             secrets: Secrets::default(),
             is_typed: false,
             files: Files::default(),
-            stores: stores(config, service),
+            stores: resolve(config, &service.stores),
+            databases: resolve(config, &service.capabilities.sql.databases),
             closed: Arc::clone(closed),
             figures: CallStats::default(),
             callers: Callers::default(),
@@ -162,14 +163,14 @@ fn slots(
     config.services.iter().enumerate().map(slot).collect()
 }
 
-/// Resolves the stores that a service uses.
-fn stores(config: &Config, service: &ServiceConfig) -> BTreeMap<String, ServiceId> {
-    let id = |(bucket, name): (&String, &ServiceName)| {
+/// Resolves the stores or databases that a service uses.
+fn resolve(config: &Config, uses: &BTreeMap<String, ServiceName>) -> BTreeMap<String, ServiceId> {
+    let id = |(opened, name): (&String, &ServiceName)| {
         let mut services = config.services.iter();
         let index = services.position(|service| service.name == *name)?;
-        Some((bucket.clone(), ServiceId(u32::try_from(index).ok()?)))
+        Some((opened.clone(), ServiceId(u32::try_from(index).ok()?)))
     };
-    service.stores.iter().filter_map(id).collect()
+    uses.iter().filter_map(id).collect()
 }
 
 /// Returns the admin addresses of the cluster. `admin` is the actual address of `host`, which may

@@ -35,6 +35,8 @@ pub struct Service {
     pub closed: Arc<[SocketAddr]>,
     /// The stores that it uses, by bucket name.
     pub stores: BTreeMap<String, ServiceId>,
+    /// The databases that it uses, by the names that it opens.
+    pub databases: BTreeMap<String, ServiceId>,
     /// The service's log.
     pub log: ServiceLog,
     /// Calls, errors and latencies.

@@ -230,6 +230,7 @@ impl Guests {
                 is_typed: false,
                 files: Files::default(),
                 stores: BTreeMap::new(),
+                databases: BTreeMap::new(),
                 closed: Arc::new([]),
                 figures: CallStats::default(),
                 callers: Callers::default(),

@@ -11,9 +11,10 @@ use std::path::Path;
 use wit_parser::{Resolve, WorldKey};
 
 /// The interfaces that the adapters and libraries use.
-const IMPORTS: [&str; 15] = [
+const IMPORTS: [&str; 16] = [
     "bookshop:platform/passwords@0.1.0",
     "bookshop:platform/postgres@0.1.0",
+    "bookshop:platform/sql@0.1.0",
     "bookshop:platform/telemetry@0.1.0",
     "wasi:cli/environment@0.2.12",
     "wasi:cli/stderr@0.2.12",

@@ -13,17 +13,22 @@ use crate::secret::Table;
 use crate::section::Section;
 use crate::service::{RawService, ServiceConfig};
 
+pub(crate) mod data_service;
 pub(crate) mod keyvalue;
 pub mod postgres;
+pub mod sql;
 
 /// The capabilities that have their own keys.
-pub(crate) static CAPABILITIES: &[Capability] = &[postgres::CAPABILITY, keyvalue::CAPABILITY];
+pub(crate) static CAPABILITIES: &[Capability] =
+    &[postgres::CAPABILITY, keyvalue::CAPABILITY, sql::CAPABILITY];
 
 /// A service's settings for each capability. `default()` matches a section that sets none.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Capabilities {
     /// External PostgreSQL databases.
     pub postgres: postgres::Postgres,
+    /// Replicated SQL databases.
+    pub sql: sql::Sql,
 }
 
 /// Keys relative to a service's section, with their values in cluster file syntax.
@@ -124,10 +129,13 @@ mod tests {
         admin = "127.0.0.1:9101"
         [store.sessions]
         replicas = 1
+        [database.shop]
+        replicas = 1
         [service.a]
         wasm = "a.wasm"
         postgres = { default = { env = "DATABASE_URL" } }
         stores = { default = "sessions" }
+        databases = { default = "shop" }
         [service.plain]
         wasm = "plain.wasm"
     "#;

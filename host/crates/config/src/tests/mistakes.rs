@@ -75,43 +75,43 @@ fn an_unknown_key_gets_the_nearest_one_and_all_known_ones() {
     check(
         "[service.a]\nwasm = \"a.wasm\"\nlimts = {}",
         expect![
-            "c:11:1: service.a.limts: unknown key; did you mean `limits`? valid keys: wasm, build, hosts, callers, instance, retire-after, storage, replicated, http, swap, limits, config, env, args, stdin, files, postgres, grants, links, stores"
+            "c:11:1: service.a.limts: unknown key; did you mean `limits`? valid keys: wasm, build, hosts, callers, instance, retire-after, storage, replicated, http, swap, limits, config, env, args, stdin, files, postgres, grants, links, stores, databases"
         ],
     );
     check(
         "[service.a]\nwasm = \"a.wasm\"\nmemory = \"1MiB\"",
         expect![
-            "c:11:1: service.a.memory: unknown key; did you mean `limits.memory`? valid keys: wasm, build, hosts, callers, instance, retire-after, storage, replicated, http, swap, limits, config, env, args, stdin, files, postgres, grants, links, stores"
+            "c:11:1: service.a.memory: unknown key; did you mean `limits.memory`? valid keys: wasm, build, hosts, callers, instance, retire-after, storage, replicated, http, swap, limits, config, env, args, stdin, files, postgres, grants, links, stores, databases"
         ],
     );
     check(
         "[service.a]\nwasm = \"a.wasm\"\nlimits = { log_lines_per_second = 5 }",
         expect![
-            "c:11:12: service.a.limits.log_lines_per_second: unknown key; did you mean `log-lines-per-second`? valid keys: memory, time, stall, cpu, concurrency, queue, arguments, result, scratch, storage, files, tmp, postgres-connections, log-lines-per-second"
+            "c:11:12: service.a.limits.log_lines_per_second: unknown key; did you mean `log-lines-per-second`? valid keys: memory, time, stall, cpu, concurrency, queue, arguments, result, scratch, storage, writes, files, tmp, postgres-connections, log-lines-per-second"
         ],
     );
     check(
         "[service.a]\nwasm = \"a.wasm\"\ncargo = \"a\"",
         expect![
-            "c:11:1: service.a.cargo: unknown key; did you mean `build.cargo`? valid keys: wasm, build, hosts, callers, instance, retire-after, storage, replicated, http, swap, limits, config, env, args, stdin, files, postgres, grants, links, stores"
+            "c:11:1: service.a.cargo: unknown key; did you mean `build.cargo`? valid keys: wasm, build, hosts, callers, instance, retire-after, storage, replicated, http, swap, limits, config, env, args, stdin, files, postgres, grants, links, stores, databases"
         ],
     );
     check(
         "[services.a]\nwasm = \"a.wasm\"",
         expect![
-            "c:9:2: services: unknown key; did you mean `service`? valid keys: cluster, host, service, store, telemetry, chaos"
+            "c:9:2: services: unknown key; did you mean `service`? valid keys: cluster, host, service, store, database, telemetry, chaos"
         ],
     );
     check(
         "[zebra]",
         expect![
-            "c:9:2: zebra: unknown key; valid keys: cluster, host, service, store, telemetry, chaos"
+            "c:9:2: zebra: unknown key; valid keys: cluster, host, service, store, database, telemetry, chaos"
         ],
     );
     check(
         "[service.a]\nwasm = \"a.wasm\"\nto = \"b\"",
         expect![
-            "c:11:1: service.a.to: unknown key; valid keys: wasm, build, hosts, callers, instance, retire-after, storage, replicated, http, swap, limits, config, env, args, stdin, files, postgres, grants, links, stores"
+            "c:11:1: service.a.to: unknown key; valid keys: wasm, build, hosts, callers, instance, retire-after, storage, replicated, http, swap, limits, config, env, args, stdin, files, postgres, grants, links, stores, databases"
         ],
     );
 }
@@ -404,7 +404,7 @@ fn columns_count_characters() {
 fn problems_print_as_json() {
     let error =
         Config::parse(Path::new("c.toml"), &format!("{BASE}[zebra]")).expect_err("unknown key");
-    expect![[r#"[{"file":"c.toml","line":9,"column":2,"key":"zebra","message":"unknown key; valid keys: cluster, host, service, store, telemetry, chaos"}]"#]].assert_eq(&serde_json::to_string(error.problems()).expect("text"));
+    expect![[r#"[{"file":"c.toml","line":9,"column":2,"key":"zebra","message":"unknown key; valid keys: cluster, host, service, store, database, telemetry, chaos"}]"#]].assert_eq(&serde_json::to_string(error.problems()).expect("text"));
 }
 
 #[test]

@@ -204,7 +204,10 @@ fn code(side: Side<'_>, service: &ServiceConfig) -> Keys {
         let share = format!("{} with {} %", short_digest(&it.digest), it.percent);
         key("canary", share)
     }));
-    keys.push(key("wasm", &service.wasm));
+    // The file of a database's component is named after the host binary.
+    if !service.is_database() {
+        keys.push(key("wasm", &service.wasm));
+    }
     match &service.build {
         Some(Build::Cargo(package)) => keys.push(key("build.cargo", package)),
         Some(Build::Command(build)) => keys.push(key("build.command", &build.command)),
@@ -226,6 +229,7 @@ fn limits(service: &ServiceConfig) -> Keys {
         key("limits.result", size::format(limits.result_bytes)),
         key("limits.scratch", size::format(limits.scratch_bytes)),
         key("limits.storage", size::format(limits.storage_bytes)),
+        key("limits.writes", size::format(limits.writes_bytes)),
         key("limits.files", size::format(limits.files_bytes)),
         key("limits.tmp", size::format(limits.tmp_bytes)),
     ];

@@ -206,6 +206,7 @@ fn slot(config: &Config, group: GroupHandle, log: &Log, os: &Os) -> Slot {
         secrets: Default::default(),
         files: Default::default(),
         stores: BTreeMap::new(),
+        databases: BTreeMap::new(),
         is_typed: false,
         closed: Arc::new([]),
         config: service,

@@ -44,6 +44,7 @@ fn service(grants: &str, network: Arc<RecordingNetwork>) -> Arc<Service> {
         files: Files::default(),
         closed: Arc::new([]),
         stores: BTreeMap::new(),
+        databases: BTreeMap::new(),
         figures: CallStats::default(),
         callers: Callers::default(),
         metrics: Metrics::default(),
