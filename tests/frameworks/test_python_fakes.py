@@ -2,19 +2,24 @@
 
 import importlib
 import sys
+import tempfile
 import unittest
+from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 from unittest import mock
 
 import harness
 
+HERE = Path(__file__).parent
+
 # Bytecode among the templates would end up in the binary.
 with (
     mock.patch.object(sys, "dont_write_bytecode", True),
-    mock.patch.object(sys, "path", [*sys.path, str(harness.REPOSITORY / "host/templates/python")]),
+    mock.patch.object(sys, "path", [*sys.path, str(harness.REPOSITORY / "host/templates/python"), str(HERE / "python/sql")]),
 ):
     bookshop: Any = importlib.import_module("bookshop")
+    dbapi_checks: Any = importlib.import_module("dbapi_checks")
 
 
 class Fakes(unittest.TestCase):
@@ -53,3 +58,40 @@ class Fakes(unittest.TestCase):
         self.assertEqual([bookshop.passwords.verify(it, hashed) for it in ("secret", "wrong")], [True, False])
         bookshop.metrics.count("orders", name="gift")
         self.assertEqual(bookshop.fakes.metrics, [("orders", 1, {"name": "gift"})])
+
+
+class Sql(unittest.TestCase):
+    def setUp(self) -> None:
+        bookshop.fakes.reset()
+
+    def test_the_checks_of_a_component_pass(self) -> None:
+        for name, check in dbapi_checks.CHECKS.items():
+            with self.subTest(name):
+                bookshop.fakes.reset()
+                bookshop.fakes.migrate(HERE / "sql/migrations")
+                check()
+
+    def test_migrations_apply_once_in_numeric_order(self) -> None:
+        directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (directory / "9_table.sql").write_bytes(b"\xef\xbb\xbfCREATE TABLE notes (a);\r\n-- done\r\n")
+        (directory / "10_row.sql").write_text("INSERT INTO notes VALUES (1)")
+        bookshop.fakes.migrate(directory, "other")
+        (directory / "11_wrong.sql").write_text("INSERT INTO notes VALUES (2); INSERT INTO absent VALUES (1);")
+        self.assertRaisesRegex(bookshop.sql.OperationalError, "11_wrong.sql: no such table", bookshop.fakes.migrate, directory, "other")
+        self.assertEqual(bookshop.sql.connect("other").execute("SELECT a FROM notes").fetchall(), [(1,)])
+
+    def test_a_migration_can_rebuild_a_table_but_not_leave_orphans(self) -> None:
+        bookshop.fakes.migrate(HERE / "sql/migrations")
+        bookshop.sql.connect(autocommit=True).execute("INSERT INTO transfers VALUES (1, 1, 2, 5)")
+        directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        create = "CREATE TABLE new (id INTEGER PRIMARY KEY); INSERT INTO new SELECT id FROM accounts"
+        (directory / "3_rebuild.sql").write_text(f"BEGIN; {create}; DROP TABLE accounts; ALTER TABLE new RENAME TO accounts; COMMIT;")
+        (directory / "4_orphans.sql").write_text("DELETE FROM accounts")
+        self.assertRaisesRegex(bookshop.sql.IntegrityError, "4_orphans.sql: it leaves rows in transfers", bookshop.fakes.migrate, directory)
+
+    def test_a_second_writer_fails_instead_of_waiting(self) -> None:
+        first = bookshop.sql.connect(mode="immediate")
+        first.execute("SELECT 1")
+        self.assertRaisesRegex(bookshop.sql.OperationalError, "write lock", bookshop.sql.connect().execute, "CREATE TABLE notes (a)")
+        bookshop.fakes.reset()
+        self.assertFalse(first.in_transaction)

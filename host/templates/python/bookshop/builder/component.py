@@ -116,7 +116,7 @@ def _warn(report: dict[str, Any]) -> None:
 
 
 def _with_dependencies() -> bytes:
-    mounts = [(GUEST / "python", "/python"), (PACKAGES, "/0/site-packages"), (LIBRARY, "/0/bookshop")]
     snapshot = immortal.mark(leak.repair(SNAPSHOT.read_bytes()), (GUEST / "objects").read_bytes())
     SNAPSHOT.unlink()
-    return b"".join([snapshot, *(files.sections(*it) for it in mounts)])
+    packages = files.sections(PACKAGES, "/0/site-packages", compresses_sources=True)
+    return b"".join([snapshot, files.sections(GUEST / "python", "/python"), packages, files.sections(LIBRARY, "/0/bookshop")])

@@ -38,7 +38,7 @@ MODULES = {
     "wasi:clocks/monotonic-clock@0.2.12": "wasi_clock",
     "wasi:config/store@0.2.0-rc.1": "wasi_config_store",
     **{f"wasi:keyvalue/{it}@0.2.0-draft2": f"wasi_keyvalue_{it}" for it in ("store", "atomics", "batch")},
-    **{f"bookshop:platform/{it}@0.1.0": f"bookshop_{it}" for it in ("passwords", "postgres", "telemetry")},
+    **{f"bookshop:platform/{it}@0.1.0": f"bookshop_{it}" for it in ("passwords", "postgres", "sql", "telemetry")},
 }
 COMPONENTIZE = [PYTHON, "-I", "-c", "import sys, componentize_py; sys.exit(componentize_py.script())", "--quiet", "--wit-path", str(WIT)]
 COMPONENTIZE += ["--world", "service", *(f"--import-interface-name={name}={module}" for name, module in MODULES.items())]
@@ -160,8 +160,12 @@ def _strip_native_code(named: set[str]) -> dict[str, object]:
 
 
 def _write_bindings() -> None:
-    """Lets editors and unit tests import `wit_world`."""
+    """Lets editors and unit tests import `wit_world`, and lets SQLAlchemy find the library's dialect."""
     shutil.rmtree(BINDINGS, ignore_errors=True)
     _run([*COMPONENTIZE, "bindings", str(BINDINGS)], "cannot generate bindings; check the files in wit/")
+    record = BINDINGS / "bookshop_library-0.dist-info"
+    record.mkdir()
+    (record / "METADATA").write_text("Metadata-Version: 2.1\nName: bookshop-library\nVersion: 0\n")
+    (record / "entry_points.txt").write_text("[sqlalchemy.dialects]\nsqlite.bookshop = bookshop.sql.dialect:Dialect\n")
     for site in VENV.glob("lib/python*/site-packages"):
         (site / "bookshop-bindings.pth").write_text(f"../../../{BINDINGS.name}\n")

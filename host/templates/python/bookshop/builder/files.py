@@ -11,6 +11,8 @@ from .environment import Failure
 
 # The host rejects a larger component.
 COMPONENT_BYTES_MAX = 64 << 20
+# Larger sources of packages are compressed. Smaller ones stay readable, because a package may copy one as a template.
+PLAIN_SOURCE_BYTES_MAX = 16 << 10
 SKIPPED_ANYWHERE = {"__pycache__", "node_modules"}
 SKIPPED_AT_TOP = {"bookshop", "target", "wit"}
 
@@ -46,7 +48,7 @@ def stage(paths: list[Path], target: Path, keeps_bytecode: bool = False) -> None
             path.write_bytes(content)
 
 
-def sections(directory: Path, mount: str) -> bytes:
+def sections(directory: Path, mount: str, compresses_sources: bool = False) -> bytes:
     """Encodes each file below `directory` as a section that the host shows below `mount`."""
     parts: list[tuple[int, bytes]] = []
     for path in sorted(directory.rglob("*")):
@@ -59,6 +61,8 @@ def sections(directory: Path, mount: str) -> bytes:
             if path.suffix == ".pyc":
                 # `guest/loaders.py` expands it.
                 content = zlib.compress(content, 3)
+            elif compresses_sources and path.suffix == ".py" and len(content) > PLAIN_SOURCE_BYTES_MAX:
+                content = b"\0" + zlib.compress(content, 3)
             parts.append((wasm.CUSTOM, wasm.sized(name) + content))
     return wasm.sections(parts)
 

@@ -7,6 +7,7 @@ import importlib
 import json
 import sys
 import threading
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -23,6 +24,9 @@ def probe(root: Path, modules: list[str]) -> dict[str, Any]:
     sys.path[:] = [str(root), *sys.path[:-1]]
     threading.Thread.start = _refuse_thread  # type: ignore[method-assign, assignment]
     host_calls: list[tuple[object, str]] = [(_memory, it) for it in vars(_memory) if it.startswith(("store_", "sql_", "password_", "call"))]
+    # Some builds of Python have no `sqlite3`, which only services with a database need.
+    with suppress(ImportError):
+        host_calls.append((importlib.import_module("bookshop.sql._memory"), "Database"))
     try:
         found = imports.scan(root, modules)
         with tripwires.armed(root, host_calls) as touches:

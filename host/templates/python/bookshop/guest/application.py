@@ -7,6 +7,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
+from .. import _calls
 from ..checks import contract
 from . import asgi, wsgi
 from .exchange import Exchange
@@ -51,6 +52,7 @@ class HttpHandler:
             if exchange.writer is None:
                 exchange.respond(500, "Internal Server Error\n")
         finally:
+            _calls.end()
             exchange.close()
 
 
@@ -66,4 +68,11 @@ class Exported:
         return self._instance
 
     def __getattr__(self, function: str) -> Any:
-        return getattr(self._load() if self._instance is None else self._instance, function)
+        return partial(_call, getattr(self._load() if self._instance is None else self._instance, function))
+
+
+def _call(function: Callable[..., Any], *arguments: Any) -> Any:
+    try:
+        return function(*arguments)
+    finally:
+        _calls.end()

@@ -4,6 +4,7 @@ import asyncio
 import concurrent.futures
 import contextvars
 import hashlib
+import importlib
 import sys
 import tempfile
 import zoneinfo
@@ -99,7 +100,11 @@ def _anyio(module: Any) -> None:
     module.run_sync = run_sync
 
 
-AFTER_IMPORT = {"urllib3.connection": _urllib3, "httpx": _httpx, "anyio.to_thread": _anyio}
+def _sqlalchemy(module: Any) -> None:
+    importlib.import_module("bookshop.sql.dialect")
+
+
+AFTER_IMPORT = {"urllib3.connection": _urllib3, "httpx": _httpx, "anyio.to_thread": _anyio, "sqlalchemy": _sqlalchemy}
 # FastAPI turns off pydantic 1 on Python 3.14, although pydantic 1.10.25 added support for it. pydantic 2 is native code.
 VERSION_CHECKS = ("fastapi._compat.may_v1", "fastapi._compat.main")
 

@@ -1,0 +1,12 @@
+CREATE TABLE books (
+  id INTEGER PRIMARY KEY,
+  title TEXT NOT NULL UNIQUE,
+  price REAL,
+  is_sold BOOLEAN NOT NULL DEFAULT FALSE,
+  cover BLOB,
+  added DATETIME DEFAULT CURRENT_TIMESTAMP,
+  details JSON,
+  owner_id INTEGER REFERENCES accounts DEFERRABLE INITIALLY DEFERRED
+);
+
+CREATE INDEX books_by_owner ON books (owner_id);
