@@ -8,7 +8,7 @@ import "{{module}}/bookshop/internal/memory"
 // Result is the outcome of an SQL statement.
 type Result = memory.Result
 
-// Reset empties the config, the stores and the metrics, and removes the PostgreSQL handler.
+// Reset empties the config, the stores and the metrics, and removes the SQL handlers.
 func Reset() {
 	memory.With(func(state *memory.State) { *state = memory.State{} })
 }
@@ -21,6 +21,11 @@ func Config(key, value string) {
 // Postgres makes handler answer every statement, including BEGIN, COMMIT and ROLLBACK.
 func Postgres(handler func(database, statement string, parameters []any) (Result, error)) {
 	memory.With(func(state *memory.State) { state.Postgres = handler })
+}
+
+// SQLite is like Postgres, for the package sqlite. A named parameter arrives as a sql.NamedArg.
+func SQLite(handler func(database, statement string, parameters []any) (Result, error)) {
+	memory.With(func(state *memory.State) { state.SQLite = handler })
 }
 
 // Metric returns the value of a counter or a gauge, or the sum of a histogram.

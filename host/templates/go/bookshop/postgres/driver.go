@@ -6,11 +6,11 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
-	"io"
 	"time"
 	"unicode/utf8"
 
 	"{{module}}/bookshop/internal/memory"
+	"{{module}}/bookshop/internal/rows"
 )
 
 type connector string
@@ -106,21 +106,5 @@ func (s statement) Exec(arguments []driver.Value) (driver.Result, error) {
 
 func (s statement) Query(arguments []driver.Value) (driver.Rows, error) {
 	result, err := s.connection.run(s.text, arguments)
-	return &rows{result}, err
-}
-
-type rows struct{ rest memory.Result }
-
-func (r *rows) Columns() []string { return r.rest.Columns }
-func (r *rows) Close() error      { return nil }
-
-func (r *rows) Next(into []driver.Value) error {
-	if len(r.rest.Rows) == 0 {
-		return io.EOF
-	}
-	for index, value := range r.rest.Rows[0] {
-		into[index] = value
-	}
-	r.rest.Rows = r.rest.Rows[1:]
-	return nil
+	return rows.New(result), err
 }

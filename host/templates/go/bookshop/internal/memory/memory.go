@@ -14,14 +14,21 @@ type Result struct {
 	// Each value is nil, or a bool, int64, float64, string or []byte.
 	Rows     [][]any
 	Affected int64
+	// The declared type of each column, such as DATETIME. Only SQLite has these and LastInsertID.
+	Types        []string
+	LastInsertID int64
 }
+
+// Handler answers an SQL statement.
+type Handler = func(database, statement string, parameters []any) (Result, error)
 
 // State is everything that the fakes remember.
 type State struct {
 	Config   map[string]string
 	Stores   map[string]map[string][]byte
 	Metrics  map[string]float64
-	Postgres func(database, statement string, parameters []any) (Result, error)
+	Postgres Handler
+	SQLite   Handler
 }
 
 var (
