@@ -10,7 +10,7 @@ use syn::{FnArg, Ident, Item, ItemFn, Visibility, parse_quote};
 use wit_bindgen_core::{Files, WorldGenerator, wit_parser::Resolve};
 
 /// The platform's interfaces that have their own module in the library.
-const WRAPPED: [&str; 3] = ["passwords", "postgres", "telemetry"];
+const WRAPPED: [&str; 4] = ["passwords", "postgres", "sql", "telemetry"];
 
 fn main() -> Result<(), Box<dyn Error>> {
     let out = env::var("OUT_DIR")?;

@@ -42,6 +42,10 @@ name ~ /^(sqlx-postgres|tokio-postgres|pq-sys)$/ {
     refuse(name, "it opens its own connections", "use bookshop::postgres")
 }
 
+name == "libsqlite3-sys" && compiler == "" {
+    refuse(name, "it contains C code, and a service has no file for a database", "use bookshop::sql")
+}
+
 # The exceptions are written in Rust, despite their names.
 compiler == "" && name ~ /-sys$|^ring$/ && name !~ /^(dirs|js|linux-raw|web|windows)-sys$/ {
     refuse(name, "it contains or links C code",

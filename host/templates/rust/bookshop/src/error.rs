@@ -1,6 +1,6 @@
 //! The library's error, which a handler can return.
 
-use crate::postgres;
+use crate::{postgres, sql};
 use axum::BoxError;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
@@ -27,8 +27,12 @@ pub enum ErrorKind {
     NotConfigured(String),
     /// A store rejected an operation, or is unavailable.
     Store(String),
-    /// A statement failed.
+    /// A statement on PostgreSQL failed.
     Postgres(postgres::Error),
+    /// A statement on a replicated database failed.
+    Sql(sql::Error),
+    /// A row of a replicated database is missing, or does not fit its type.
+    Row(String),
     /// An outgoing request failed, or was not granted.
     Http(String),
     /// A password hash is malformed or too expensive.
@@ -76,6 +80,12 @@ impl From<postgres::Error> for ErrorKind {
     }
 }
 
+impl From<sql::Error> for ErrorKind {
+    fn from(error: sql::Error) -> Self {
+        Self::Sql(error)
+    }
+}
+
 impl From<axum::Error> for ErrorKind {
     fn from(error: axum::Error) -> Self {
         Self::Other(error.into())
@@ -94,6 +104,8 @@ impl fmt::Display for Error {
             ErrorKind::NotConfigured(message) | ErrorKind::Http(message) => message.fmt(formatter),
             ErrorKind::Store(message) => write!(formatter, "store: {message}"),
             ErrorKind::Postgres(error) => write!(formatter, "postgres: {error}"),
+            ErrorKind::Sql(error) => write!(formatter, "sql: {}", error.message()),
+            ErrorKind::Row(message) => write!(formatter, "sql: {message}"),
             ErrorKind::Password(message) => write!(formatter, "password: {message}"),
             ErrorKind::Json(error) => write!(formatter, "JSON: {error}"),
             ErrorKind::Other(error) => error.fmt(formatter),

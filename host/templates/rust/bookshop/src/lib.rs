@@ -9,6 +9,7 @@ pub mod http;
 pub mod metrics;
 pub mod passwords;
 pub mod postgres;
+pub mod sql;
 mod store;
 
 #[cfg(not(target_family = "wasm"))]

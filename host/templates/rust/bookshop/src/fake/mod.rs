@@ -5,9 +5,11 @@
 
 mod keyvalue;
 pub(crate) mod platform;
+mod sql;
 
 use crate::http::ResponseExt;
 use crate::postgres::{Error, Outcome, Value};
+use crate::sql::Statement;
 use axum::Router;
 use axum::body::Body;
 use axum::http::{Request, Response, header};
@@ -17,12 +19,14 @@ use std::rc::Rc;
 use tower_service::Service;
 
 type Statements = Rc<dyn Fn(&str, &[Value]) -> Result<Outcome, Error>>;
+type SqlHandler = Rc<dyn Fn(&Statement) -> Result<crate::sql::Outcome, crate::sql::Error>>;
 type Series = (String, BTreeMap<String, String>);
 
 thread_local! {
     static CONFIG: RefCell<BTreeMap<String, String>> = RefCell::default();
     static METRICS: RefCell<BTreeMap<Series, f64>> = RefCell::default();
     static POSTGRES: RefCell<Option<Statements>> = RefCell::default();
+    static SQL: RefCell<Option<SqlHandler>> = RefCell::default();
     static SERVERS: RefCell<Option<Router>> = RefCell::default();
 }
 
@@ -54,9 +58,36 @@ pub fn http(servers: Router) {
     SERVERS.set(Some(servers));
 }
 
-/// Answers all SQL statements. A transaction also sends `BEGIN`, and `COMMIT` or `ROLLBACK`.
+/// Answers all PostgreSQL statements. A transaction also sends `BEGIN`, and `COMMIT` or `ROLLBACK`.
 pub fn postgres(handler: impl Fn(&str, &[Value]) -> Result<Outcome, Error> + 'static) {
     POSTGRES.set(Some(Rc::new(handler)));
+}
+
+/// Like [`postgres`], for the module [`sql`](crate::sql). [`outcome`] builds a result.
+pub fn sql(
+    handler: impl Fn(&Statement) -> Result<crate::sql::Outcome, crate::sql::Error> + 'static,
+) {
+    SQL.set(Some(Rc::new(handler)));
+}
+
+/// Returns a result with these columns and rows, for the handler of [`sql()`].
+pub fn outcome<R: crate::sql::Parameters>(
+    columns: &[&str],
+    rows: impl IntoIterator<Item = R>,
+) -> crate::sql::Outcome {
+    let column = |name: &&str| crate::sql::Column {
+        name: (*name).to_owned(),
+        declared_type: String::new(),
+    };
+    crate::sql::Outcome {
+        columns: columns.iter().map(column).collect(),
+        rows: rows
+            .into_iter()
+            .map(|row| Statement::new("", row).parameters)
+            .collect(),
+        affected: 0,
+        last_insert_id: 0,
+    }
 }
 
 /// Returns the value of a counter or a gauge, or the sum of a histogram.

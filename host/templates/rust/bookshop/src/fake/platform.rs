@@ -9,6 +9,10 @@ pub mod keyvalue {
     pub use crate::fake::keyvalue::*;
 }
 
+pub mod sql {
+    pub use crate::fake::sql::*;
+}
+
 pub async fn send(request: Request) -> Result<Response, BoxError> {
     let servers = super::SERVERS.with_borrow(Clone::clone);
     let mut servers = servers.ok_or("call bookshop::fake::http in the test first")?;

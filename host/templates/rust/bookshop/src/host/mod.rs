@@ -14,7 +14,7 @@ pub use wasip2;
 /// The linker drops the unused ones, so a service needs to configure only what it calls.
 pub(crate) mod platform {
     pub use super::client::send;
-    pub use crate::bindings::bookshop::platform::{passwords, postgres, telemetry};
+    pub use crate::bindings::bookshop::platform::{passwords, postgres, sql, telemetry};
     pub use crate::bindings::wasi::config::store as config;
 
     pub mod keyvalue {
