@@ -4,6 +4,7 @@
 #include "http.h"
 #include "metrics.h"
 #include "postgres.h"
+#include "sql.h"
 
 typedef struct {
   int status;
@@ -20,7 +21,7 @@ typedef struct {
 const bs_reply *bs_fake_request(const char *method, const char *target, const bs_header *headers, const void *body,
                                 size_t size);
 
-/* Empties the config, the stores and the metrics, and removes the PostgreSQL handler. */
+/* Empties the config, the stores and the metrics, and removes the SQL handlers. */
 void bs_fake_reset(void);
 
 void bs_fake_config(const char *key, const char *value);
@@ -35,3 +36,5 @@ double bs_fake_metric(const char *name, const char *const *labels);
 typedef const char *bs_fake_handler(const char *database, const char *statement, const bs_value *parameters,
                                     size_t count, bs_rows *rows);
 void bs_fake_postgres(bs_fake_handler *handler);
+/* For sql.h. The handler refuses a statement with a name such as "SQLITE_CONSTRAINT_UNIQUE". */
+void bs_fake_sql(bs_fake_handler *handler);

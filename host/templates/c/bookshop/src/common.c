@@ -1,12 +1,13 @@
-/* Errors, memory, and the parts of stores and PostgreSQL that do not depend on the host. */
+/* Errors, memory, and the parts of stores and databases that do not depend on the host. */
 
 #include "internal.h"
 #include <stdarg.h>
 
-static char message[512], sqlstate[6];
+static char message[512], sqlstate[48];
 
 const char *bs_error(void) { return message; }
 const char *bs_sqlstate(void) { return sqlstate; }
+const char *bs_sql_code(void) { return sqlstate; }
 
 bool bs_fail(const char *format, ...) {
   va_list arguments;

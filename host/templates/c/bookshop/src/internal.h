@@ -3,6 +3,7 @@
 
 #include "../http.h"
 #include "../postgres.h"
+#include "../sql.h"
 #include "../store.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +11,7 @@
 
 /* Sets bs_error, clears bs_sqlstate, and returns false. */
 bool bs_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
+/* Also sets bs_sql_code. */
 void bs_set_sqlstate(const void *code, size_t size);
 
 /* Like realloc, but aborts when memory runs out. */

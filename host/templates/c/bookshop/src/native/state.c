@@ -49,6 +49,7 @@ static void put(const char *table, const char *key, const void *data, size_t siz
 void bs_fake_reset(void) {
   while (entries) unlink_entry(&entries);
   bs_fake_postgres(NULL);
+  bs_fake_sql(NULL);
 }
 
 void bs_fake_config(const char *key, const char *value) { put(CONFIG, key, value, strlen(value)); }
