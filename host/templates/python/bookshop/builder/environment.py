@@ -154,7 +154,8 @@ def _strip_native_code(named: set[str]) -> dict[str, object]:
             must_load |= {it.parts[0] for it in files if it.parts[1:] == ("__init__.py",) and not it.parts[0].startswith("_")}
             must_load |= {it.name.partition(".")[0] for it in libraries if len(it.parts) == 1 and "mypyc" not in it.name}
         threaded = (it for it in files if it.suffix == ".py" and "test" not in str(it) and re.search(rb"\bThread[()]", (PACKAGES / it).read_bytes()))
-        if first := next(threaded, None):
+        # SQLAlchemy mentions threads only in its support for another driver.
+        if package != "sqlalchemy" and (first := next(threaded, None)):
             warnings.append(f"the package {package} can start threads ({first}); those features fail, because WebAssembly has no threads")
     return {"native": native, "must_load": sorted(must_load), "warnings": warnings}
 

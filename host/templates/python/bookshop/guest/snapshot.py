@@ -111,6 +111,8 @@ def _compile(root: Path, mode: py_compile.PycInvalidationMode) -> None:
 
 
 def _compile_file(source: Path, target: Path, mode: py_compile.PycInvalidationMode) -> None:
+    # SQLAlchemy supports `python -OO`, and its docstrings would take several MiB of the component.
+    optimize = 2 if source.is_relative_to(PACKAGES / "sqlalchemy") else 0
     # A file that does not compile is an error only if something imports it.
     with suppress(py_compile.PyCompileError), warnings.catch_warnings(action="ignore"):
-        py_compile.compile(str(source), str(target), doraise=True, invalidation_mode=mode)
+        py_compile.compile(str(source), str(target), doraise=True, optimize=optimize, invalidation_mode=mode)
