@@ -7,7 +7,7 @@ export class PlatformError extends Error {
   /**
    * @param {string} message
    * @param {string} code The case of the WIT error, such as `no-such-store` or `refused`.
-   * @param {any} [detail] The case's value. For PostgreSQL's `refused`, `detail.code` is the SQLSTATE.
+   * @param {any} [detail] The case's value. For `refused`, `detail.code` is SQLite's extended result code or PostgreSQL's SQLSTATE.
    */
   constructor(message, code, detail) {
     super(message);

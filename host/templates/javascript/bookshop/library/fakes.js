@@ -1,6 +1,7 @@
 // In-memory versions of the host's interfaces, for unit tests. A component has runtime/host.js instead.
 
 import { createHash, randomUUID } from "node:crypto";
+import * as sql from "./sqlite/fake.js";
 import { fakes } from "./state.js";
 import { fromValue, toValue } from "./values.js";
 
@@ -92,6 +93,7 @@ const INTERFACES = {
   "wasi:keyvalue/atomics@0.2.0-draft2": atomics,
   "wasi:keyvalue/batch@0.2.0-draft2": { getMany: (/** @type {Bucket} */ bucket, /** @type {string[]} */ keys) => keys.map((key) => [key, bucket.get(key)]) },
   "bookshop:platform/postgres@0.1.0": { query, Transaction: { begin } },
+  "bookshop:platform/sql@0.1.0": sql,
   "bookshop:platform/telemetry@0.1.0": { count: record("count"), add: record("add"), set: record("set"), observe: record("observe"), begin: () => new Resource() },
   "bookshop:platform/passwords@0.1.0": {
     hash: (/** @type {string} */ password) => hash(password, randomUUID()),
@@ -107,6 +109,11 @@ const INTERFACES = {
  */
 export function imported(name) {
   return INTERFACES[name] ?? fakes.services[name];
+}
+
+/** In a test, a call lasts until `fakes.reset()`. */
+export function callNumber() {
+  return fakes.resets;
 }
 
 export function importNames() {

@@ -7,6 +7,17 @@ import { describe, locate } from "./errors.js";
 let isBuilding = false;
 /** @type {string | undefined} */
 let firstNeed;
+let calls = 0;
+
+/** Marks the start of a call. */
+export function beginCall() {
+  calls++;
+}
+
+/** Returns a number that differs for each call of an instance. */
+export function callNumber() {
+  return calls;
+}
 
 /**
  * Stops top-level code from storing in the snapshot what only a running host can know.

@@ -3,7 +3,7 @@
 import "../process.js";
 import "./globals.js";
 import { exportedInterface } from "../exports.js";
-import { preload } from "../host.js";
+import { beginCall, preload } from "../host.js";
 import { checkHandler, serve } from "./http.js";
 
 /**
@@ -31,6 +31,7 @@ export function start(load, isHttp) {
 
   /** @param {(module: any) => unknown} work */
   function call(work) {
+    beginCall();
     const result = work(ready());
     if (result instanceof Promise) throw new TypeError("an exported function cannot be async on QuickJS; use the engine starlingmonkey");
     return result;
@@ -40,7 +41,12 @@ export function start(load, isHttp) {
     prepare: async (isPreloaded) => (isPreloaded ? preload(ready) : undefined),
     exported(name) {
       if (name !== "incomingHandler") return exportedInterface(name, () => module, call);
-      return { handle: (/** @type {unknown} */ request, /** @type {unknown} */ out) => serve(ready, request, out) };
+      return {
+        handle(/** @type {unknown} */ request, /** @type {unknown} */ out) {
+          beginCall();
+          return serve(ready, request, out);
+        },
+      };
     },
   };
 }

@@ -1,6 +1,7 @@
 // Passes each request to the user's `fetch` as a `Request`, and sends its `Response`. Both bodies stream.
 
 import { report } from "../errors.js";
+import { beginCall } from "../host.js";
 import { env } from "../process.js";
 import { bytesOf, Download, HOP_BY_HOP, Upload } from "./bodies.js";
 import { EngineRequest } from "./fetch.js";
@@ -85,6 +86,7 @@ async function send(response, isHead, out) {
  * @param {number} out
  */
 export async function serve(application, incoming, out) {
+  beginCall();
   const context = new Context();
   /** @type {Request | undefined} */
   let request;

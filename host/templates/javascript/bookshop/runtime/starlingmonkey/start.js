@@ -3,7 +3,7 @@
 import "../process.js";
 import "./web.js";
 import { exportedInterface } from "../exports.js";
-import { preload } from "../host.js";
+import { beginCall, preload } from "../host.js";
 import { applicationOf, serve } from "./http.js";
 import { endTasks } from "./tasks.js";
 import { warmUp } from "./warm-up.js";
@@ -30,6 +30,7 @@ export function start(load, isHttp) {
 
   /** @param {(module: any) => unknown} work */
   async function call(work) {
+    beginCall();
     try {
       await ready();
       return await work(module);
