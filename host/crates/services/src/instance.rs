@@ -161,9 +161,12 @@ impl Instance {
         self.store.data_mut().state_mut().snapshot = snapshot;
     }
 
-    /// Ends the last call's unfinished log lines, so that the next call starts new ones.
-    pub fn end_lines(&self) {
-        self.store.data().state().end_lines();
+    /// Ends the last call's unfinished log lines and SQL transactions, so that the next call
+    /// inherits neither.
+    pub fn end_call(&mut self) {
+        let state = self.store.data_mut().state_mut();
+        state.end_lines();
+        state.transactions = Default::default();
     }
 
     /// Takes the changes of the last call, if it was a successful command.

@@ -323,7 +323,7 @@ fn checkin(version: &Arc<Version>, scope: &Scope, mut instance: Instance) {
     }
     // Release the snapshot, so that an idle instance does not pin its pages.
     instance.show(None);
-    instance.end_lines();
+    instance.end_call();
     match version.service.config.instance {
         InstanceMode::PerCall => {}
         InstanceMode::PerRequest => retained_instances::keep(version, scope, instance),

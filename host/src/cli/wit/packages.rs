@@ -26,7 +26,7 @@ const WASI: &[(&str, &str)] = files![
 /// The platform package: the host's interfaces beyond WASI.
 const PLATFORM: &[(&str, &str)] = files![
     "platform/call-error.wit" "platform/changes.wit" "platform/context.wit" "platform/lifecycle.wit" "platform/migration.wit"
-    "platform/outbox.wit" "platform/passwords.wit" "platform/postgres.wit" "platform/scratch.wit" "platform/storage.wit"
+    "platform/outbox.wit" "platform/passwords.wit" "platform/postgres.wit" "platform/scratch.wit" "platform/sql.wit" "platform/storage.wit"
     "platform/telemetry.wit" "platform/timers.wit"
 ];
 

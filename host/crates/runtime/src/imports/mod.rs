@@ -41,6 +41,7 @@ pub mod response_commit;
 mod scratch;
 pub mod service;
 mod sockets;
+pub mod sql;
 mod storage;
 mod telemetry;
 mod timers;
@@ -107,6 +108,8 @@ pub struct CallState {
     pub added: telemetry::GaugeDeltas,
     /// The embedded and temporary files of the instance.
     pub files: files::InstanceFiles,
+    /// The SQL transactions that this call has left open.
+    pub transactions: sql::OpenTransactions,
     table: ResourceTable,
     /// Created on first use, because most calls need no WASI and seeding its random generators has
     /// a cost.
@@ -137,6 +140,7 @@ impl CallState {
             added: telemetry::GaugeDeltas::default(),
             dispatch,
             files: files::InstanceFiles::default(),
+            transactions: sql::OpenTransactions::default(),
             table,
             wasi: None,
             http: WasiHttpCtx::new(),
