@@ -49,7 +49,12 @@ impl Bug {
     pub fn faults(self) -> Faults {
         match self {
             Self::Host(OLD_PAGES) => Faults::NONE,
-            Self::Host(_) | Self::Coordinator(_) => Faults::ALL,
+            Self::Host(AnyMutant::Group(mutant)) if mutant.needs_staging() => Faults::ALL,
+            // Staging slows a run down, and exposes none of these.
+            Self::Host(_) | Self::Coordinator(_) => Faults {
+                staging: false,
+                ..Faults::ALL
+            },
         }
     }
 

@@ -7,12 +7,18 @@
 use super::bytes::{InvalidRecord, Reader, Writer};
 use bytes::Bytes;
 
-/// The only format so far. A host reads all formats up to its own.
-const FORMAT: u8 = 1;
+/// The format of ordinary entries, which every host reads.
+const FORMAT_PLAIN: u8 = 1;
+/// The format of an entry that applies [chunks](super::chunks). A host reads all formats up to its
+/// own.
+pub(crate) const FORMAT: u8 = 2;
 
 /// Maximum entry size in bytes. An entry of this size fits in a log record and in a message between
 /// replicas.
 pub(crate) const ENTRY_BYTES_MAX: usize = 1 << 20;
+
+/// Maximum size of an entry without its writes.
+pub(crate) const HEADER_BYTES_MAX: usize = 32;
 
 /// A key and its new value, or `None` for a deletion.
 pub type Write = (Bytes, Option<Bytes>);
@@ -26,7 +32,8 @@ pub enum Kind {
     Timer,
     /// The reply handler of an outbox message, or the completion of a message that has no handler.
     Reply,
-    /// A step in moving slices between partitions.
+    /// No call: a step in moving slices between partitions, a chunk of a large command, or the
+    /// group's own bookkeeping.
     Move,
 }
 
@@ -39,6 +46,8 @@ pub struct Entry {
     pub time_ms: u64,
     /// SHA-256 prefix of the component that ran, or zeros if none did.
     pub version: [u8; 8],
+    /// The number of stored chunks whose writes take effect before `writes`.
+    pub chunks: u64,
     /// The writes, with each key at most once.
     pub writes: Vec<Write>,
 }
@@ -58,17 +67,27 @@ pub enum EntryError {
 }
 
 impl Entry {
+    /// Creates an entry that belongs to no call.
+    #[must_use]
+    pub(crate) fn internal(time_ms: u64, writes: Vec<Write>) -> Self {
+        Self {
+            kind: Kind::Move,
+            time_ms,
+            version: [0; 8],
+            chunks: 0,
+            writes,
+        }
+    }
+
     /// Encodes the entry for the log.
     #[must_use]
     pub fn to_bytes(&self) -> Bytes {
-        let bytes: usize = {
-            let writes = self.writes.iter();
-            writes
-                .map(|(key, value)| write_bytes(key, value.as_ref()))
-                .sum()
-        };
-        let mut writer = Writer::with_capacity(bytes + 32);
-        writer.byte(FORMAT);
+        let bytes: usize = write_sizes(&self.writes).sum();
+        let mut writer = Writer::with_capacity(bytes + HEADER_BYTES_MAX);
+        writer.byte(match self.chunks {
+            0 => FORMAT_PLAIN,
+            _ => FORMAT,
+        });
         writer.byte(match self.kind {
             Kind::Command => 0,
             Kind::Timer => 1,
@@ -77,17 +96,10 @@ impl Entry {
         });
         writer.number(self.time_ms);
         writer.raw(&self.version);
-        writer.number(self.writes.len() as u64);
-        for (key, value) in &self.writes {
-            writer.text(key);
-            match value {
-                None => writer.number(0),
-                Some(value) => {
-                    writer.number(value.len() as u64 + 1);
-                    writer.raw(value);
-                }
-            }
+        if self.chunks > 0 {
+            writer.number(self.chunks);
         }
+        encode_writes(&mut writer, &self.writes);
         writer.finish()
     }
 
@@ -110,29 +122,57 @@ impl Entry {
         };
         let time_ms = reader.number()?;
         let version = reader.array()?;
-        let count = reader.number()?;
-        let mut writes = Vec::new();
-        for _ in 0..count {
-            let key = reader.text()?;
-            let value = match reader.number()? {
-                0 => None,
-                more => {
-                    let length = usize::try_from(more - 1).map_err(|_| InvalidRecord)?;
-                    Some(reader.raw(length)?)
-                }
-            };
-            writes.push((key, value));
-        }
-        if !reader.is_at_end() {
-            return Err(InvalidRecord.into());
-        }
+        let chunks = match format {
+            FORMAT => reader.number()?,
+            _ => 0,
+        };
         Ok(Self {
             kind,
             time_ms,
             version,
-            writes,
+            chunks,
+            writes: decode_writes(reader)?,
         })
     }
+}
+
+/// Appends `writes` to a record, as its last field.
+pub(crate) fn encode_writes(writer: &mut Writer, writes: &[Write]) {
+    writer.number(writes.len() as u64);
+    for (key, value) in writes {
+        writer.text(key);
+        match value {
+            None => writer.number(0),
+            Some(value) => {
+                writer.number(value.len() as u64 + 1);
+                writer.raw(value);
+            }
+        }
+    }
+}
+
+/// Decodes the output of [`encode_writes`] without copying keys or values.
+pub(crate) fn decode_writes(mut reader: Reader) -> Result<Vec<Write>, InvalidRecord> {
+    let count = reader.number()?;
+    let mut writes = Vec::new();
+    for _ in 0..count {
+        let key = reader.text()?;
+        let value = match reader.number()? {
+            0 => None,
+            more => {
+                let length = usize::try_from(more - 1).map_err(|_| InvalidRecord)?;
+                Some(reader.raw(length)?)
+            }
+        };
+        writes.push((key, value));
+    }
+    reader.is_at_end().then_some(writes).ok_or(InvalidRecord)
+}
+
+/// Returns an upper bound on the encoded size of each write.
+pub(crate) fn write_sizes(writes: &[Write]) -> impl Iterator<Item = usize> {
+    let size = |(key, value): &Write| write_bytes(key, value.as_ref());
+    writes.iter().map(size)
 }
 
 /// Returns an upper bound on the encoded size of a write.
@@ -152,6 +192,7 @@ mod tests {
             kind: Kind::Timer,
             time_ms: 1_700_000_000_000,
             version: [7; 8],
+            chunks: 0,
             writes: vec![
                 ("da".into(), Some("1".into())),
                 ("db".into(), None),
@@ -162,7 +203,11 @@ mod tests {
 
     #[test]
     fn an_entry_is_read_as_it_was_written() {
-        assert_eq!(Entry::from_bytes(entry().to_bytes()), Ok(entry()));
+        for (chunks, format) in [(0, 1), (300, 2)] {
+            let entry = Entry { chunks, ..entry() };
+            assert_eq!(entry.to_bytes()[0], format);
+            assert_eq!(Entry::from_bytes(entry.to_bytes()), Ok(entry));
+        }
     }
 
     #[test]

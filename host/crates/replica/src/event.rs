@@ -5,6 +5,7 @@ use super::keyspace::{KeyHash, MessageId, Meta};
 use super::sessions::{SessionKey, StoredResult};
 use super::slices::moves::Siblings;
 use super::transaction::{Effects, Message};
+use bookshop_config::HostName;
 use bookshop_storage::state::View;
 use bookshop_types::slice::Slice;
 use bytes::Bytes;
@@ -125,7 +126,7 @@ pub enum UnknownOutcome {
 }
 
 /// The reason a command was not executed. A refused command has no effect.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// The idempotency key belongs to a different call.
     #[error("its idempotency key was already used for a different function or different arguments")]
@@ -144,6 +145,11 @@ pub enum Refusal {
         /// The entry's size.
         bytes: usize,
     },
+    /// The changes need several entries, and the replica on this host may not read the last one.
+    #[error(
+        "it changes more than 1 MiB, and the replica on {0} is not known to support that; upgrade {0}, or start it if it is down"
+    )]
+    Outdated(HostName),
     /// The command queue is full.
     #[error("its command queue is full")]
     Overloaded,

@@ -14,9 +14,9 @@
 //! the driver is a loop over virtual time.
 
 use super::draft::DraftError;
-use super::entry::{Entry, EntryError, Write};
+use super::entry::{EntryError, Write};
 use super::event::{Action, CommandId, CommandResponse, Delivery, Event, Refusal, UnknownOutcome};
-use super::keyspace::{META, MessageId, Meta};
+use super::keyspace::{META, MessageId, Meta, READERS};
 use super::mutant::Mutant;
 use super::published::Snapshot;
 use super::schedule::Schedule;
@@ -31,12 +31,16 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
+mod application;
 mod checkpoints;
 mod execution;
+mod formats;
 mod leadership;
 mod members;
 mod pending_work;
+mod readers;
 mod slice_moves;
+mod staging;
 
 /// Maximum queued commands. Admission already enforces the service's limits, so this only guards
 /// against a bug there.
@@ -85,6 +89,7 @@ struct PendingEntry {
     index: u64,
     bytes: usize,
     meta: Meta,
+    /// Empty if the entry is not part of the speculative state.
     writes: Vec<Write>,
     cause: Cause,
     /// Responses to send once the entry is committed.
@@ -99,7 +104,7 @@ enum Cause {
     Reply(MessageId),
     /// A membership change, which carries no service data.
     Members,
-    /// A slice move.
+    /// A slice move, or the group's own bookkeeping.
     Move,
 }
 
@@ -146,6 +151,17 @@ pub struct Group {
     partition: Option<u32>,
     /// The state of the other partitions, held until the running job finishes.
     siblings: Option<Arc<Siblings>>,
+    chunk_bytes: Option<usize>,
+    staged: Option<staging::StagedJob>,
+    /// The last proposed entry that bypasses the speculative state.
+    staged_through: u64,
+    /// The number of chunks in the committed state.
+    stored_chunks: u64,
+    prepared: Option<application::PreparedState>,
+    /// The earliest time for the next bookkeeping entry.
+    tidy_at: Duration,
+    readers: readers::Readers,
+    warning: Option<String>,
 }
 
 impl Group {
@@ -177,6 +193,14 @@ impl Group {
                 .ok()
                 .and_then(|name: GroupName| name.partition),
             siblings: None,
+            chunk_bytes: None,
+            staged: None,
+            staged_through: 0,
+            stored_chunks: 0,
+            prepared: None,
+            tidy_at: Duration::ZERO,
+            readers: readers::Readers::default(),
+            warning: None,
             options,
         };
         group.look_around()?;
@@ -205,6 +229,9 @@ impl Group {
             Some(bytes) => Meta::from_bytes(bytes).map_err(DraftError::from)?,
             None => Meta::default(),
         };
+        let readers = self.committed.get(READERS).map_err(DraftError::from)?;
+        self.readers.load(readers).map_err(DraftError::from)?;
+        self.count_chunks()?;
         self.find_unfinished()
     }
 
@@ -228,7 +255,8 @@ impl Group {
     /// Counts queued and running jobs, plus uncommitted entries.
     #[must_use]
     pub fn backlog(&self) -> usize {
-        self.queue.len() + usize::from(self.running.is_some()) + self.pending.len()
+        let has_job = self.running.is_some() || self.staged.is_some();
+        self.queue.len() + usize::from(has_job) + self.pending.len()
     }
 
     /// Returns the numbers of pending messages and timers.
@@ -258,7 +286,8 @@ impl Group {
         let messages = [self.messages.next_retry()]
             .into_iter()
             .filter(|_| self.messages.busy() < MESSAGES_BUSY_MAX);
-        timers.chain(messages).flatten().min()
+        let tidy = self.tidy_due().filter(|_| !self.is_busy());
+        timers.chain(messages).chain([tidy]).flatten().min()
     }
 
     /// Whether this replica is the leader.
@@ -330,8 +359,14 @@ impl Group {
             Event::Siblings(siblings) => self.see(siblings),
             Event::Ran(outcome) => self.ran(now, outcome, actions)?,
             Event::Leads => self.lead(),
-            Event::Follows => self.follow(actions),
-            Event::Refused(index) => self.refuse(index, actions),
+            Event::Follows => {
+                self.abandon(now, Refusal::NotLeading, actions);
+                self.follow(actions);
+            }
+            Event::Refused(index) => {
+                self.abandon(now, Refusal::NotLeading, actions);
+                self.refuse(index, actions);
+            }
             Event::Stuck => self.doubt(UnknownOutcome::DiskFull, actions),
             Event::Tick => {}
             // Sent during an earlier leadership of this replica. The current leader resends the
@@ -342,6 +377,9 @@ impl Group {
                 Delivery::Failed if self.has(Mutant::SendOnce) => self.messages.remove(&id),
                 Delivery::Failed => self.messages.failed(&id, now.monotonic),
             },
+        }
+        if self.is_full {
+            self.abandon(now, Refusal::DiskFull, actions);
         }
         if !self.leads() || self.is_closing || self.is_full || !self.knows_time(now) {
             // Drop these views now, because they prevent the state store from reusing their pages.
@@ -396,60 +434,6 @@ impl Group {
         self.pending
             .back()
             .map_or(self.index, |pending| pending.index)
-    }
-
-    /// Applies the next entry. `data` is empty for an entry that does not belong to the service.
-    /// Responses to this host's callers are appended to `actions`, to be sent after the state is
-    /// published.
-    ///
-    /// # Errors
-    /// See [`GroupError`].
-    ///
-    /// # Panics
-    /// If entries are applied out of order, or a different entry is committed in place of one
-    /// proposed here. Both are host bugs.
-    pub fn apply(
-        &mut self,
-        index: u64,
-        data: &Bytes,
-        actions: &mut Vec<Action>,
-    ) -> Result<(), GroupError> {
-        assert_eq!(index, self.index + 1, "entries are applied in order");
-        let mine = self
-            .pending
-            .front()
-            .is_some_and(|pending| pending.index == index);
-        let pending = if mine { self.pending.pop_front() } else { None };
-        self.index = index;
-        if let Some(pending) = pending {
-            self.pending_bytes = self.pending_bytes.saturating_sub(pending.bytes);
-            self.meta = pending.meta;
-            match &pending.cause {
-                Cause::Command | Cause::Members | Cause::Move => {}
-                Cause::Timer(timer) => self.timers.remove(timer),
-                Cause::Reply(id) => self.messages.remove(id),
-            }
-            self.note(&pending.writes)?;
-            self.committed.apply(pending.writes);
-            let answer = |(id, answer)| Action::Answer { id, answer };
-            actions.extend(pending.answers.into_iter().map(answer));
-            return Ok(());
-        }
-        assert!(
-            self.pending.is_empty() || self.has(Mutant::KeepDeposed),
-            "entry {index} was not proposed here, but other entries are pending"
-        );
-        if data.is_empty() {
-            return Ok(());
-        }
-        let entry = Entry::from_bytes(data.clone())
-            .map_err(|source| GroupError::Entry { index, source })?;
-        if let Some((_, Some(meta))) = entry.writes.iter().find(|(key, _)| key == META) {
-            self.meta = Meta::from_bytes(meta.clone()).map_err(DraftError::from)?;
-        }
-        self.note(&entry.writes)?;
-        self.committed.apply(entry.writes);
-        Ok(())
     }
 }
 

@@ -15,6 +15,8 @@
 //! | `v` | | digest of the version that last migrated the state |
 //! | `o` | entry index (8 bytes), ordinal in the entry (4 bytes) | a message |
 //! | `p` | a slice | its [`Record`](super::slices::Record) |
+//! | `c` | a number (8 bytes) | a [chunk](super::chunks) of a large command's writes |
+//! | `f` | | the IDs of the members that read entry format 2 |
 //!
 //! In a partition, the slice byte follows `d`, `q`, `t`, `v` and `o`, and is the first byte of a
 //! session's hash. A message's key ends with the partition that created it.
@@ -33,6 +35,10 @@ pub const SLICE: u8 = b'p';
 pub const DATA: u8 = b'd';
 /// Key prefix of the service's SQL database.
 pub const SQL: u8 = b'q';
+/// Key prefix of the chunks of a large command.
+pub const CHUNK: u8 = b'c';
+/// The key of the list of members that read entry format 2.
+pub const READERS: &[u8] = b"f";
 /// The key of [`Meta`].
 pub const META: &[u8] = b"m";
 /// The key of the group's roster.

@@ -12,6 +12,7 @@
 #![warn(unreachable_pub)]
 
 pub mod bytes;
+pub mod chunks;
 pub mod consensus;
 pub mod discovery;
 pub mod draft;

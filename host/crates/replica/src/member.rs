@@ -398,7 +398,9 @@ impl<C: Consensus> Member<C> {
                 }
             }
         }
-        outputs.push(Output::Send { to, message });
+        if let Some(message) = self.group.outgoing(message) {
+            outputs.push(Output::Send { to, message });
+        }
     }
 
     fn host_of(&self, id: u64) -> Option<HostName> {

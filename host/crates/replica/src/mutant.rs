@@ -55,11 +55,15 @@ pub enum Mutant {
     LeaveSessions,
     /// A partition keeps serving a slice that it has given away.
     ServeGiven,
+    /// A large command loses the chunks that a replica stored before it restarted.
+    ForgetChunks,
+    /// The chunks of an abandoned command take effect when they are deleted.
+    ApplyAbandoned,
 }
 
 impl Mutant {
     /// All mutants.
-    pub const ALL: [Self; 26] = [
+    pub const ALL: [Self; 28] = [
         Self::AnswerBeforeCommit,
         Self::FoldUncommitted,
         Self::ForgetSession,
@@ -86,6 +90,8 @@ impl Mutant {
         Self::TrustCopy,
         Self::LeaveSessions,
         Self::ServeGiven,
+        Self::ForgetChunks,
+        Self::ApplyAbandoned,
     ];
 
     /// Returns the name used on the command line.
@@ -118,6 +124,8 @@ impl Mutant {
             Self::TrustCopy => "trust-copy",
             Self::LeaveSessions => "leave-sessions",
             Self::ServeGiven => "serve-given",
+            Self::ForgetChunks => "forget-chunks",
+            Self::ApplyAbandoned => "apply-abandoned",
         }
     }
 
@@ -128,6 +136,12 @@ impl Mutant {
             self,
             Self::TrustCopy | Self::LeaveSessions | Self::ServeGiven
         )
+    }
+
+    /// Whether the bug shows only when commands are staged.
+    #[must_use]
+    pub fn needs_staging(self) -> bool {
+        matches!(self, Self::ForgetChunks | Self::ApplyAbandoned)
     }
 
     /// Whether the bug shows only with multiple replicas.
@@ -144,7 +158,8 @@ impl Mutant {
             | Self::TrustLead
             | Self::AnswerAlone
             | Self::TrustStrangers
-            | Self::KeepStaleRun => true,
+            | Self::KeepStaleRun
+            | Self::ApplyAbandoned => true,
             Self::AnswerBeforeCommit
             | Self::FoldUncommitted
             | Self::ForgetSession
@@ -159,7 +174,8 @@ impl Mutant {
             | Self::SendOnce
             | Self::TrustCopy
             | Self::LeaveSessions
-            | Self::ServeGiven => false,
+            | Self::ServeGiven
+            | Self::ForgetChunks => false,
         }
     }
 }

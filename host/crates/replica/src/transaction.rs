@@ -389,6 +389,8 @@ impl CallTransaction {
         if bytes > max {
             return Err(TransactionError::TooLarge { bytes, max });
         }
+        // Snapshots and slice moves never split an item.
+        check_length("a single value or message", after, CHANGES_BYTES_MAX)?;
         self.bytes = bytes;
         Ok(())
     }

@@ -3,6 +3,7 @@
 //! it.
 
 use super::workload::Request;
+use bookshop_replica::chunks;
 use bookshop_replica::entry::{Entry, Kind, Write};
 use bookshop_replica::keyspace::{
     KeyHash, MESSAGE, MessageId, ROSTER, TIMER_ORDER, split_numbered,
@@ -119,6 +120,8 @@ pub(crate) struct History {
     pub timers: BTreeSet<(u64, Bytes)>,
     /// Pending messages.
     pub messages: BTreeSet<MessageId>,
+    /// The index and origin of the first chunk of a large command that has not taken effect.
+    staged: Option<(u64, Option<Origin>)>,
 }
 
 /// Returns a pair's contribution to the state's checksum.
@@ -146,6 +149,7 @@ impl History {
             remembered_ms,
             timers: BTreeSet::new(),
             messages: BTreeSet::new(),
+            staged: None,
         }
     }
 
@@ -179,6 +183,11 @@ impl History {
                 self.term(index)
             ));
         }
+        if self.staged.as_ref().is_some_and(|(at, _)| *at == index) {
+            return Err(format!(
+                "the command staged from entry {index} is acknowledged to a caller, but has not taken effect"
+            ));
+        }
         self.acknowledged = self.acknowledged.max(index);
         Ok(())
     }
@@ -191,7 +200,7 @@ impl History {
         &mut self,
         term: u64,
         data: &Bytes,
-        origin: Option<Origin>,
+        mut origin: Option<Origin>,
     ) -> Result<Option<HistoryEntry>, String> {
         self.through += 1;
         let index = self.through;
@@ -203,11 +212,22 @@ impl History {
         let Entry {
             kind,
             time_ms,
-            writes,
+            chunks,
+            mut writes,
             ..
         } = Entry::from_bytes(data.clone()).map_err(|error| error.to_string())?;
         if kind == Kind::Move {
+            match &writes[..] {
+                [(key, Some(_))] if *key == chunks::key(0) => self.staged = Some((index, origin)),
+                [(key, Some(_))] if chunks::number(key).is_some() => {}
+                _ => self.staged = None,
+            }
             return self.apply(&writes).map(|()| None);
+        }
+        let staged = self.staged.take();
+        if chunks > 0 {
+            origin = staged.and_then(|(_, origin)| origin);
+            writes = [self.staged_writes(chunks)?, writes].concat();
         }
         let Some(origin) = origin else {
             return Err(format!(
@@ -229,6 +249,24 @@ impl History {
             time_ms,
             origin,
         }))
+    }
+
+    /// Returns the writes in the first `count` stored chunks.
+    fn staged_writes(&self, count: u64) -> Result<Vec<Write>, String> {
+        let mut writes = Vec::new();
+        for number in 0..count {
+            let chunk = self.state.get(&chunks::key(number)).cloned();
+            let decoded = chunk.and_then(|chunk| chunks::decode(chunk).ok());
+            writes.extend(decoded.ok_or_else(|| format!("chunk {number} is missing or damaged"))?);
+        }
+        Ok(writes)
+    }
+
+    /// Whether the state holds chunks of a large command.
+    #[must_use]
+    pub(crate) fn has_chunks(&self) -> bool {
+        let first = self.state.range(chunks::key(0)..).next();
+        first.is_some_and(|(key, _)| chunks::number(key).is_some())
     }
 
     /// Returns the members.

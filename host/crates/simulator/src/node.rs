@@ -294,7 +294,9 @@ impl Node {
         let mut outputs = Vec::new();
         let faults = host.engine_faults;
         let engine = |window, boot: &_| Engine::start(engines, faults, &host.is_calm, window, boot);
-        let member = Member::start(boot, host.now(), engine, &mut outputs)?;
+        let mut member = Member::start(boot, host.now(), engine, &mut outputs)?;
+        let chunk_bytes = super::swarm::chunk_bytes(plan);
+        member.group_mut().set_chunk_bytes(chunk_bytes);
         let replica = Replica {
             name,
             member,

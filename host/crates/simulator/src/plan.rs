@@ -47,6 +47,8 @@ pub struct Faults {
     pub pauses: bool,
     /// An operator removes a replica from its group and lets it rejoin.
     pub removals: bool,
+    /// Some seeds stage small commands over several entries, as if they were large.
+    pub staging: bool,
 }
 
 impl Faults {
@@ -60,6 +62,7 @@ impl Faults {
         network: false,
         pauses: false,
         removals: false,
+        staging: false,
     };
 
     /// All faults that a host must survive. Corruption is excluded, since a host only has to detect
@@ -73,6 +76,7 @@ impl Faults {
         network: true,
         pauses: true,
         removals: true,
+        staging: true,
     };
 }
 

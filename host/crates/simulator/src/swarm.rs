@@ -50,6 +50,12 @@ pub(crate) struct Swarm {
 const PART_BYTES_MIN: usize = 128;
 const PART_DOUBLINGS: u64 = 8;
 
+/// Returns the size of a large command's chunks, for the quarter of the seeds that stage commands.
+pub(crate) fn chunk_bytes(plan: &Plan) -> Option<usize> {
+    let mut random = Random::new(plan.seed.rotate_left(32) ^ 1);
+    (plan.faults.staging && random.chance(250)).then(|| 48 << random.below(3))
+}
+
 impl Swarm {
     /// Draws the fault rates for a seed.
     #[must_use]

@@ -234,7 +234,7 @@ impl<'a> World<'a> {
         let wall_ms = walls.min().unwrap_or(0);
         let is_done = |history: &History| {
             let timer = history.timers.first();
-            history.messages.is_empty() && timer.is_none_or(|(due_ms, _)| *due_ms > wall_ms)
+            history.messages.is_empty() && !history.has_chunks() && timer.is_none_or(|(due_ms, _)| *due_ms > wall_ms)
         };
         self.histories.iter().all(|(group, (_, history))| {
             let mut replicas = self.hosts.iter().map(|host| host.replica(*group));

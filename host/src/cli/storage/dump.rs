@@ -337,6 +337,8 @@ impl WriteDump {
             Some((&keyspace::SLICE, rest)) => ("slice", rest),
             Some((&DATA, rest)) => ("key", rest),
             Some((&keyspace::SQL, rest)) => ("sql", rest),
+            Some((&keyspace::CHUNK, rest)) => ("chunk", rest),
+            _ if key.as_ref() == keyspace::READERS => ("readers", &key[1..]),
             Some((&SESSION, rest)) => ("session", rest),
             Some((&(keyspace::SESSION_ORDER | keyspace::EXPIRED_ORDER), rest)) => {
                 ("session-order", rest)

@@ -5,6 +5,7 @@ use crate::run::{self, Call, NoCall};
 use bookshop_call::call_error::CallError;
 use bookshop_call::envelope::Envelope;
 use bookshop_os::clock::timeout_at;
+use bookshop_replica::chunks;
 use bookshop_replica::event::{CommandId, CommandResponse, Event, Job, Outcome, Refusal};
 use bookshop_replica::keyspace::Meta;
 use bookshop_replica::member::{Input, MemberError};
@@ -145,7 +146,10 @@ impl ReplicaTask {
             return failed;
         };
         let limits = &slot.service.config.limits;
-        let work = CallTransaction::new(view, meta, time_ms, limits.storage_bytes, Access::Write);
+        let work = CallTransaction::new(view, meta, time_ms, limits.storage_bytes, Access::Write)
+            .with_writes_limit(limits.writes_bytes);
+        let chunk_bytes = chunks::size_for(limits.writes_bytes);
+        self.member.group_mut().set_chunk_bytes(chunk_bytes);
         let deadline = self.parts.os.clock.monotonic().saturating_add(limits.time);
         let mut command = None;
         let command_call = |id, keeps_answer| {
@@ -281,10 +285,12 @@ pub fn refused(service: String, refusal: Refusal) -> CallError {
         Refusal::KeyExpired => CallError::KeyExpired { service, message },
         Refusal::TooLarge { .. } => CallError::Trapped { service, message },
         Refusal::Overloaded => overloaded(service, Duration::ZERO),
-        Refusal::DiskFull | Refusal::NotLeading | Refusal::Moved => CallError::Unavailable {
-            service,
-            message,
-            maybe_executed: false,
-        },
+        Refusal::DiskFull | Refusal::NotLeading | Refusal::Moved | Refusal::Outdated(_) => {
+            CallError::Unavailable {
+                service,
+                message,
+                maybe_executed: false,
+            }
+        }
     }
 }

@@ -4,6 +4,7 @@ use super::handover::Handover;
 use super::{ReplicaTask, TaskExit};
 use crate::journal::JournalCommand;
 use bookshop_config::HostName;
+use bookshop_replica::chunks;
 use bookshop_replica::member::{Input, LogRetention, MemberError};
 use bookshop_storage::state::Base;
 use bookshop_telemetry::Counters;
@@ -43,6 +44,7 @@ impl ReplicaTask {
         }
         let leader = self.member.standing().leader.as_ref();
         self.handover = self.handover.take().and_then(|it| it.advance(leader, now));
+        self.look_at_staging();
         self.give_way()?;
         self.look_at_changes(now)?;
         self.look_at_members()?;
@@ -57,6 +59,20 @@ impl ReplicaTask {
             || !self.changing.is_empty();
         self.next_upkeep = now + if is_soon { SOON } else { IDLE };
         Ok(())
+    }
+
+    /// Tells the group whether its commands may be large, so that it records which members support
+    /// that before one of them goes down.
+    fn look_at_staging(&mut self) {
+        let limit = self.slot().map(|it| it.service.config.limits.writes_bytes);
+        let group = self.member.group_mut();
+        if let Some(limit) = limit {
+            group.set_chunk_bytes(chunks::size_for(limit));
+        }
+        if let Some(warning) = group.take_warning() {
+            let line = format!("{}: {warning}", self.parts.name);
+            self.parts.group_log().warn(None, &line);
+        }
     }
 
     pub(super) fn count_steps(&mut self) {

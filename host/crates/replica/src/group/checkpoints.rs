@@ -2,7 +2,7 @@
 
 use super::super::mutant::Mutant;
 use super::Group;
-use bookshop_storage::state::{Base, Layer};
+use bookshop_storage::state::{Base, Layer, View};
 
 impl Group {
     /// Freezes the changes since the last checkpoint, which may be empty, so that they can be
@@ -29,8 +29,8 @@ impl Group {
     /// Records that the layer from [`freeze`](Self::freeze) is now in the state store.
     pub fn folded(&mut self, base: Base) {
         drop(self.committed.folded(base.clone()));
-        if let Some(speculative) = &mut self.speculative {
-            drop(speculative.folded(base));
+        for view in self.copies() {
+            drop(view.folded(base.clone()));
         }
     }
 
@@ -38,6 +38,15 @@ impl Group {
     /// checkpoint.
     pub fn unfreeze(&mut self) {
         self.committed.unfreeze();
+        if let Some(prepared) = &mut self.prepared {
+            prepared.view.unfreeze();
+        }
         self.rebuild();
+    }
+
+    /// Returns the views that are derived from the committed state.
+    pub(super) fn copies(&mut self) -> impl Iterator<Item = &mut View> {
+        let prepared = self.prepared.iter_mut().map(|prepared| &mut prepared.view);
+        self.speculative.iter_mut().chain(prepared)
     }
 }

@@ -1,7 +1,8 @@
 //! Runs queued jobs and turns their outcomes into log entries.
 
+use super::super::chunks::WRITE_BYTES_MAX;
 use super::super::draft::Draft;
-use super::super::entry::{ENTRY_BYTES_MAX, Entry, Kind, Write};
+use super::super::entry::{ENTRY_BYTES_MAX, Entry, HEADER_BYTES_MAX, Kind, Write, write_sizes};
 use super::super::event::{Action, CommandResponse, Job, Outcome, Refusal};
 use super::super::keyspace::{MessageId, Meta};
 use super::super::mutant::Mutant;
@@ -10,8 +11,19 @@ use super::super::slices::{Record, Stage};
 use super::super::time::ClockReading;
 use super::super::transaction::Effects;
 use super::super::{messages, timers};
+use super::staging::{CHUNKS_IN_FLIGHT, StagedJob};
 use super::{Cause, Group, GroupError, PENDING_BYTES_MAX, PendingEntry, QueuedJob, RunningJob};
 use bytes::Bytes;
+
+impl QueuedJob {
+    pub(super) fn cause(&self) -> Cause {
+        match self {
+            Self::Command(..) => Cause::Command,
+            Self::Timer(timer) => Cause::Timer(timer.clone()),
+            Self::Reply(id) => Cause::Reply(*id),
+        }
+    }
+}
 
 impl Group {
     /// Starts the next queued job if none is running.
@@ -20,7 +32,13 @@ impl Group {
         now: ClockReading,
         actions: &mut Vec<Action>,
     ) -> Result<(), GroupError> {
+        self.continue_staging(now, actions);
         while self.running.is_none() && self.pending_bytes < PENDING_BYTES_MAX {
+            self.tidy(now, actions);
+            if self.is_staging() {
+                self.siblings = None;
+                return Ok(());
+            }
             if let Some(siblings) = self.siblings.take() {
                 let time_ms = self.time.at(now);
                 self.move_slices(&siblings, time_ms, actions)?;
@@ -131,7 +149,7 @@ impl Group {
                 effects,
                 answer,
                 version,
-            } => self.make_entry(&running, effects, answer, version, actions)?,
+            } => self.make_entry(now, running, effects, answer, version, actions)?,
         }
         Ok(())
     }
@@ -139,13 +157,14 @@ impl Group {
     /// Builds a log entry from a finished job.
     fn make_entry(
         &mut self,
-        running: &RunningJob,
+        now: ClockReading,
+        running: RunningJob,
         effects: Effects,
         answer: Option<sessions::StoredResult>,
         version: [u8; 8],
         actions: &mut Vec<Action>,
     ) -> Result<(), GroupError> {
-        let (kind, cause) = match &running.waiting {
+        let kind = match &running.waiting {
             QueuedJob::Command(id, None, _) if effects.is_empty() => {
                 if self.pending.is_empty() && !self.is_alone && !self.has(Mutant::TrustLead) {
                     actions.push(Action::Confirm(*id));
@@ -154,9 +173,9 @@ impl Group {
                 }
                 return Ok(());
             }
-            QueuedJob::Command(..) => (Kind::Command, Cause::Command),
-            QueuedJob::Timer(timer) => (Kind::Timer, Cause::Timer(timer.clone())),
-            QueuedJob::Reply(id) => (Kind::Reply, Cause::Reply(*id)),
+            QueuedJob::Command(..) => Kind::Command,
+            QueuedJob::Timer(_) => Kind::Timer,
+            QueuedJob::Reply(_) => Kind::Reply,
         };
         let index = self.last_index() + 1;
         let Some(speculative) = &self.speculative else {
@@ -172,7 +191,6 @@ impl Group {
             (Some(form), None) => draft.meta.form = form,
             (None, _) => {}
         }
-        draft.extend(effects.writes);
         match &running.waiting {
             QueuedJob::Command(_, key, _) => {
                 if let (Some(key), Some(answer)) = (key, &answer)
@@ -204,27 +222,51 @@ impl Group {
             };
             messages::begin(&mut draft, id, &message);
         }
-        let (writes, meta) = draft.finish();
-        let entry = Entry {
+        // The group's keys differ from the call's, which are too many to pass through the draft.
+        let (mut writes, (records, meta)) = (effects.writes, draft.finish());
+        writes.extend(records);
+        let mut entry = Entry {
             kind,
             time_ms: running.time_ms,
             version,
+            chunks: 0,
             writes,
         };
+        if let Some(chunk_bytes) = self.chunk_bytes_for(&entry.writes) {
+            let staged = StagedJob {
+                job: running.waiting,
+                writes: std::mem::take(&mut entry.writes).into_iter(),
+                entry,
+                meta,
+                chunk_bytes,
+            };
+            self.stage(now, staged, actions);
+            return Ok(());
+        }
+        entry.writes.sort_by(|(one, _), (other, _)| one.cmp(other));
         // Check the exact size that the log and Raft will see. An entry that they reject would be
         // rerun forever.
         let logged = entry.to_bytes();
         let bytes = logged.len();
         if bytes > ENTRY_BYTES_MAX {
-            self.too_large(running, bytes, actions);
+            self.too_large(&running, bytes, actions);
             return Ok(());
         }
-        self.append(logged, entry.writes, meta, cause, actions);
+        self.append(logged, entry.writes, meta, running.waiting.cause(), actions);
         self.oldest_session = oldest;
         if let QueuedJob::Command(id, ..) = running.waiting {
             self.answer(id, CommandResponse::Own, actions);
         }
         Ok(())
+    }
+
+    /// Returns the chunk size if `writes` have to be staged and can be.
+    fn chunk_bytes_for(&self, writes: &[Write]) -> Option<usize> {
+        self.chunk_bytes.filter(|chunk_bytes| {
+            let bytes = HEADER_BYTES_MAX + write_sizes(writes).sum::<usize>();
+            bytes > CHUNKS_IN_FLIGHT * chunk_bytes
+                && write_sizes(writes).all(|bytes| bytes <= WRITE_BYTES_MAX)
+        })
     }
 
     /// Proposes the next entry and continues as if it were committed.
@@ -253,7 +295,7 @@ impl Group {
     }
 
     /// Schedules a handler for a retry.
-    fn put_off(&mut self, waiting: &QueuedJob, now: ClockReading) {
+    pub(super) fn put_off(&mut self, waiting: &QueuedJob, now: ClockReading) {
         match waiting {
             QueuedJob::Command(..) => {}
             QueuedJob::Timer(timer) => self.timers.failed(timer, now.monotonic),

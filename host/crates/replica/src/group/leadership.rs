@@ -31,6 +31,7 @@ impl Group {
             self.pending.clear();
         }
         self.pending_bytes = 0;
+        self.staged_through = 0;
         self.speculative = None;
         self.is_closing = false;
         let running = self.running.take().map(|running| running.waiting);
@@ -91,6 +92,7 @@ impl Group {
                 actions.push(Action::Answer { id, answer });
             }
         }
+        self.staged_through = self.staged_through.min(self.last_index());
         self.rebuild();
         if !self.has(Mutant::KeepStaleRun)
             && let Some(running) = &mut self.running

@@ -1,5 +1,6 @@
 //! Membership changes as they affect a group's entries.
 
+use super::super::roster::Roster;
 use super::{Cause, Group, PendingEntry};
 use bytes::Bytes;
 
@@ -32,14 +33,15 @@ impl Group {
     /// Sets one of the group's internal keys, as the effect of an entry that has no writes.
     pub fn set(&mut self, key: Bytes, value: &Bytes) {
         let write = (key, Some(value.clone()));
-        if let Some(speculative) = &mut self.speculative {
-            speculative.apply([write.clone()]);
+        for view in self.copies() {
+            view.apply([write.clone()]);
         }
         self.committed.apply([write]);
     }
 
-    /// Sets whether this replica is the only voter.
-    pub(crate) fn set_alone(&mut self, is_alone: bool) {
-        self.is_alone = is_alone;
+    /// Sets the group's members, among which this replica has the ID `own`.
+    pub(crate) fn set_members(&mut self, own: u64, roster: &Roster) {
+        self.is_alone = roster.is_alone(own);
+        self.readers.set_members(own, &roster.hosts);
     }
 }

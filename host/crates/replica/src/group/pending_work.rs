@@ -3,7 +3,7 @@
 use super::super::draft::DraftError;
 use super::super::entry::Write;
 use super::super::event::{Action, Outgoing};
-use super::super::keyspace::{self, MESSAGE, MessageId, TIMER_ORDER};
+use super::super::keyspace::{self, CHUNK, MESSAGE, MessageId, READERS, TIMER_ORDER};
 use super::super::messages;
 use super::super::mutant::Mutant;
 use super::super::time::ClockReading;
@@ -31,7 +31,7 @@ impl Group {
         self.note(&writes)
     }
 
-    /// Updates the schedules from committed writes.
+    /// Updates the schedules, and what else the group keeps in memory, from committed writes.
     pub(super) fn note(&mut self, writes: &[Write]) -> Result<(), GroupError> {
         for (key, value) in writes {
             match key.first() {
@@ -48,6 +48,11 @@ impl Group {
                         Some(_) => self.messages.add(id),
                         None => self.messages.remove(&id),
                     }
+                }
+                // Chunks are always deleted together.
+                Some(&CHUNK) if value.is_none() => self.stored_chunks = 0,
+                Some(_) if key == READERS => {
+                    self.readers.load(value.clone()).map_err(DraftError::from)?;
                 }
                 Some(_) | None => {}
             }

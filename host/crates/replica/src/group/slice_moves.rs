@@ -2,7 +2,7 @@
 //! that move slices.
 
 use super::super::draft::Draft;
-use super::super::entry::{Entry, Kind};
+use super::super::entry::Entry;
 use super::super::event::Action;
 use super::super::keyspace::Meta;
 use super::super::mutant::Mutant;
@@ -46,7 +46,7 @@ impl Group {
         })
     }
 
-    /// Whether the uncommitted entry at `index` moves slices.
+    /// Whether the uncommitted entry at `index` moves slices or is the group's own bookkeeping.
     #[must_use]
     pub fn is_move(&self, index: u64) -> bool {
         let mut pending = self.pending.iter();
@@ -81,12 +81,7 @@ impl Group {
             // A slice's time must not go backwards, even if its former leader's clock was ahead.
             self.time = GroupTime::new(meta.time_ms);
         }
-        let entry = Entry {
-            kind: Kind::Move,
-            time_ms: meta.time_ms,
-            version: [0; 8],
-            writes,
-        };
+        let entry = Entry::internal(meta.time_ms, writes);
         self.oldest_session = OldestSession::default();
         self.append(entry.to_bytes(), entry.writes, meta, Cause::Move, actions);
         Ok(())

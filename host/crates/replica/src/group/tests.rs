@@ -11,6 +11,7 @@ use std::path::Path;
 
 mod leading;
 mod room;
+mod staging;
 
 const START_MS: u64 = 1_000_000;
 
@@ -24,6 +25,7 @@ struct Host {
     job: Option<(Job, View, Meta, u64)>,
     told: Vec<String>,
     sent: Vec<Outgoing>,
+    writes_bytes_max: u64,
 }
 
 fn options() -> Options {
@@ -61,6 +63,7 @@ impl Host {
             job: None,
             told: Vec::new(),
             sent: Vec::new(),
+            writes_bytes_max: 1 << 20,
         };
         host.step(Event::Leads);
         host
@@ -128,7 +131,8 @@ impl Host {
             Job::Reply { tag, .. } => format!("reply {tag}"),
         };
         assert_eq!(described, expected);
-        let mut work = CallTransaction::new(view, meta, time_ms, 1 << 20, Access::Write);
+        let mut work = CallTransaction::new(view, meta, time_ms, u64::MAX, Access::Write)
+            .with_writes_limit(self.writes_bytes_max);
         guest(&mut work);
         let effects = work.finish().expect("the changes are within limits");
         let answer = StoredResult {

@@ -132,7 +132,7 @@ impl<C: Consensus> Member<C> {
             members: roster.members.clone(),
         });
         let mut group = Group::recover(options, view, applied)?;
-        group.set_alone(roster.is_alone(identity.id));
+        group.set_members(identity.id, &roster);
         let (engine, output) = start(window, &wit_boot)?;
         let mut member = Self {
             group,

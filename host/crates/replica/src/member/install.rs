@@ -49,6 +49,7 @@ impl<C: Consensus> Member<C> {
                 self.met.insert(message.from, from);
             }
         }
+        self.group.hear(&message);
         let Some(offered) = &message.snapshot else {
             self.news.push(wit::Event::Message(message));
             return;
@@ -122,7 +123,7 @@ impl<C: Consensus> Member<C> {
         }
         self.roster = boot::roster(&view)?.unwrap_or_else(Roster::empty);
         self.marked = None;
-        self.group.set_alone(self.roster.is_alone(self.identity.id));
+        self.group.set_members(self.identity.id, &self.roster);
         self.group.replace(view, snapshot.index)?;
         if self.engine.window().term(snapshot.index) == Some(snapshot.term) {
             // The log contains the snapshot's entry and continues past it. Raft keeps the log and

@@ -155,12 +155,14 @@ impl<C: Consensus> Member<C> {
 
     pub(super) fn peer_lost(&mut self, host: &HostName) {
         for id in self.others_on(host) {
+            self.group.reconnect(id);
             self.news.push(wit::Event::PeerLost(id));
         }
     }
 
     pub(super) fn peer_found(&mut self, host: &HostName) {
         for id in self.others_on(host) {
+            self.group.reconnect(id);
             self.news.push(wit::Event::PeerFound(id));
             // The peer may have restarted and lost track of a snapshot that it was about to fetch.
             self.news.push(wit::Event::SnapshotSent((id, false)));
@@ -186,7 +188,7 @@ impl<C: Consensus> Member<C> {
             context,
         } = changed;
         self.roster.change(members, context.into())?;
-        self.group.set_alone(self.roster.is_alone(self.identity.id));
+        self.group.set_members(self.identity.id, &self.roster);
         self.group
             .set(Bytes::from_static(ROSTER), &self.roster.to_bytes());
         self.note_change(index, outputs);

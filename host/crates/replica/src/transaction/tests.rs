@@ -184,3 +184,42 @@ fn timers_and_messages_are_refused_beyond_their_limits() {
         Err(TransactionError::Full(_))
     ));
 }
+
+#[test]
+fn a_higher_limit_allows_more_writes_but_no_larger_value() {
+    let mut work = work(&[], u64::MAX, Access::Write).with_writes_limit(3 << 20);
+    let error = work.set(b"a", vec![0; ENTRY_BYTES_MAX]);
+    assert!(matches!(error, Err(TransactionError::TooLong { .. })));
+    for key in 0..3 {
+        work.set(&[key], vec![0; 1_000_000]).expect("room");
+    }
+    let rest = work.writes_room() - 10;
+    let error = work.set(b"a", vec![0; rest + 1]).expect_err("no room");
+    assert!(error.to_string().ends_with("raise limits.writes"));
+    work.set(b"a", vec![0; rest]).expect("it just fits");
+    assert_eq!(work.begin_anew().writes_room(), 3 << 20);
+}
+
+#[test]
+fn sql_writes_are_all_or_nothing_and_share_the_quota() {
+    let page = |key: &'static str, bytes| (Bytes::from(key), Some(Bytes::from(vec![0; bytes])));
+    let mut work = work(&[], 1_000, Access::Write);
+    work.set(b"a", vec![0; 300]).expect("room");
+    work.write_sql(vec![page("q1", 100)]).expect("room");
+    let (before, room) = (work.sql_state().0, work.writes_room());
+    let full = work.write_sql(vec![page("q1", 200), page("q2", 400)]);
+    assert!(matches!(full, Err(TransactionError::Full(_))));
+    let large = work.write_sql(vec![("q1".into(), None), page("q2", ENTRY_BYTES_MAX)]);
+    assert!(matches!(large, Err(TransactionError::TooLarge { .. })));
+    assert_eq!(work.writes_room(), room);
+    work.write_sql(vec![page("q3", 10)]).expect("room");
+    let (after, prefix) = work.sql_state();
+    let lengths = |view: &View| {
+        ["q1", "q2", "q3"].map(|key| Some(view.get(key.as_bytes()).expect("readable")?.len()))
+    };
+    assert_eq!(prefix, "q");
+    assert_eq!(lengths(&before), [Some(100), None, None]);
+    assert_eq!(lengths(&after), [Some(100), None, Some(10)]);
+    let effects = work.finish().expect("room");
+    assert_eq!(effects.data_bytes, 3 * (PAIR_BYTES + 2) + 410);
+}

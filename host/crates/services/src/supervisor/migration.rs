@@ -84,7 +84,8 @@ impl SupervisorTask {
             };
             for meta in snapshot.states() {
                 let (view, bytes_max) = (snapshot.view.clone(), limits.storage_bytes);
-                let work = CallTransaction::new(view, meta, meta.time_ms, bytes_max, Access::Write);
+                let work = CallTransaction::new(view, meta, meta.time_ms, bytes_max, Access::Write)
+                    .with_writes_limit(limits.writes_bytes);
                 self.try_migration(slot, &version, work).await?;
                 tested.extend(meta.slice);
             }

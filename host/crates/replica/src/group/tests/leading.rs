@@ -50,7 +50,7 @@ fn a_replica_that_follows_does_nothing_by_itself() {
 #[test]
 fn what_changes_nothing_is_told_only_if_this_replica_still_leads() {
     let mut host = Host::new();
-    host.group.set_alone(false);
+    host.group.is_alone = false;
     host.command(1, None);
     host.run("command 1", |work| drop(work.get(b"a")));
     host.check_told(&["1: to be confirmed"]);
