@@ -107,8 +107,20 @@ pub(crate) async fn run(arguments: &Arguments, os: &Os) -> Result<(), Failure> {
     if let Some(active) = current {
         storage::warn(active, &config, admin, os).await;
     }
+    if let Some(active) = current.filter(|_| arguments.dry_run) {
+        proposal.try_migrations(active, admin, os).await?;
+    }
     if !arguments.dry_run && !current.is_some_and(|value| proposal.is(value)) {
         agree(arguments)?;
+        let base = match current.cloned() {
+            Some(active) => {
+                proposal
+                    .migrate(active, &arguments.waiting, admin, os)
+                    .await?
+                    .revision
+            }
+            None => base,
+        };
         let put = proposal.put_in_force(base, &changes, losses, admin, os);
         applied.revision = Some(put.await?);
     }

@@ -10,7 +10,7 @@ use crate::cli::progress::Console;
 use crate::cli::table::{Cell, Table};
 use bookshop_call::dispatch::ServiceId;
 use bookshop_config::{Config, ConfigError, Problem, ServiceConfig};
-use bookshop_control::code;
+use bookshop_control::{code, migrations};
 use bookshop_node::COMPILED_FOLDER;
 use bookshop_os::{Os, process};
 use bookshop_runtime::compile::Compiler;
@@ -153,6 +153,10 @@ async fn check(config: &Config, os: &Os) -> Result<Vec<Finding>, Failure> {
     let target = build::target(config);
     let mut loaded: Vec<Result<LoadedComponent, String>> = Vec::new();
     for service in &config.services {
+        if let Err(error) = migrations::write(service, os.disk.as_ref()) {
+            loaded.push(Err(chain(&error)));
+            continue;
+        }
         let component = component::load(&service.wasm_path(&target), &engine, &compiler, os).await;
         loaded.push(component.map_err(|error| chain(&error)));
     }

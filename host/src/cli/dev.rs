@@ -244,6 +244,8 @@ impl<'a> Watcher<'a> {
             Style::of_stderr(),
         );
         console::line(&shown.join("\n"));
+        let waiting = Waiting::default();
+        let current = proposal.migrate(current, &waiting, &admin, self.os).await?;
         proposal.check_fits(&current, &admin, self.os).await?;
         let config = proposal.config.clone();
         let put = proposal.put_in_force(
@@ -254,7 +256,6 @@ impl<'a> Watcher<'a> {
             self.os,
         );
         let revision = put.await?;
-        let waiting = Waiting::default();
         waiting.wait(&config, revision, &admin, self.os).await?;
         let took = self.os.clock.monotonic().saturating_sub(started);
         console::line(&format!(

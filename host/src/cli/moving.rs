@@ -17,7 +17,7 @@ use toml_edit::{Array, DocumentMut, value};
 
 #[derive(Debug, Args)]
 pub(super) struct Arguments {
-    /// The service or store
+    /// The service, store or database
     #[arg(value_name = "SERVICE", value_parser = str::parse::<ServiceName>)]
     service: ServiceName,
     /// Comma-separated destination hosts

@@ -2,11 +2,11 @@
 //! downtime.
 
 use crate::cli::admin::Admin;
-use crate::cli::apply::Waiting;
+use crate::cli::apply::{Proposal, Waiting};
 use crate::cli::cluster_state::{active, no_service};
 use crate::cli::failure::Failure;
 use crate::cli::output::{self, Style};
-use bookshop_config::{ServiceName, duration};
+use bookshop_config::{ServiceConfig, ServiceName, duration};
 use bookshop_control::registry::{Canary, Component, Value};
 use bookshop_os::Os;
 use bookshop_runtime as component;
@@ -94,6 +94,16 @@ impl Swap {
         component::check_header(&self.file, &bytes).map_err(|error| Failure::operation(&error))?;
         crate::cli::build::refuse_dev_build(&self.file, os.disk.as_ref())?;
         let (_, mut current) = active(&self.how.admin, os).await?;
+        let config = Proposal::again(current.clone())?.config;
+        if config
+            .service(self.service.as_str())
+            .is_some_and(ServiceConfig::is_database)
+        {
+            return Err(Failure::usage(format!(
+                "{} is a database, which has no component to swap; add a file to its migrations, then run `bookshop-host apply`",
+                self.service
+            )));
+        }
         let before = of(&current, self.service.as_str())?.clone();
         let (digest, bytes) = (component::digest(&bytes), bytes.len() as u64);
         let file = Some((digest.clone(), self.file));

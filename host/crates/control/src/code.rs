@@ -1,7 +1,7 @@
 //! Writes the built-in components to files, so that hosts load them like any other component.
 
 use bookshop_config::Config;
-use bookshop_os::Os;
+use bookshop_os::{Disk, Os};
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -31,22 +31,22 @@ pub fn write(config: &Config, os: &Os) -> Result<(), CodeError> {
         let path = service.wasm_path(Path::new(""));
         // All stores share one component, and so do all databases without migrations.
         if !written.contains(&path) {
-            write_one(&path, code.bytes, os)?;
+            update(&path, code.bytes, os.disk.as_ref()).map_err(|source| CodeError {
+                path: path.clone(),
+                source,
+            })?;
             written.push(path);
         }
     }
     Ok(())
 }
 
-fn write_one(path: &Path, component: &[u8], os: &Os) -> Result<(), CodeError> {
+/// Writes `component` to `path`, unless it is there already.
+pub(crate) fn update(path: &Path, component: &[u8], disk: &dyn Disk) -> io::Result<()> {
     // Compare the content: the name shows only what the file should hold, and the host could never
     // run a corrupt one.
-    if os.disk.read(path).is_ok_and(|bytes| bytes == component) {
+    if disk.read(path).is_ok_and(|bytes| bytes == component) {
         return Ok(());
     }
-    let written = os.disk.write_atomic(path, component);
-    written.map_err(|source| CodeError {
-        path: path.to_owned(),
-        source,
-    })
+    disk.write_atomic(path, component)
 }

@@ -18,6 +18,7 @@ pub mod code;
 pub mod components;
 pub mod difference;
 pub mod host_revision;
+pub mod migrations;
 pub mod registry;
 pub mod rollout_status;
 

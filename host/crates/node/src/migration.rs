@@ -42,7 +42,7 @@ pub(crate) struct Migrator {
 }
 
 /// Returns whether all of a service's local state is in the format `form`.
-fn has_form(slot: &Slot, form: u64) -> bool {
+pub(crate) fn has_form(slot: &Slot, form: u64) -> bool {
     let shown = slot.groups.iter().filter_map(|it| it.published().asked());
     let states = shown.flat_map(|shown| shown.states());
     let migrated: BTreeSet<_> = states
@@ -59,7 +59,7 @@ fn has_form(slot: &Slot, form: u64) -> bool {
 
 impl Migrator {
     /// Polls the replicated services for as long as the host runs. A failed migration is retried on
-    /// the next poll and on each command.
+    /// each command, and on the next poll or, for a database, after [`HAND_OVER`].
     pub(crate) async fn run(self) {
         let clock = self.os.clock.as_ref();
         let mut hands_over_at: BTreeMap<(ServiceId, usize), Duration> = BTreeMap::new();
@@ -72,18 +72,27 @@ impl Migrator {
                     slot.set_former(None);
                 }
                 for (partition, group) in slot.groups.iter().enumerate() {
+                    let at = hands_over_at
+                        .entry((slot.service.id, partition))
+                        .or_default();
+                    let failure = version.migration_failure.load_full();
+                    if failure.is_some() && clock.monotonic() < *at {
+                        continue;
+                    }
                     let Err(stuck) = self.look(slot, &version, group).await else {
                         continue;
                     };
                     let now = clock.monotonic();
-                    let place = (slot.service.id, partition);
-                    let at = hands_over_at.entry(place).or_default();
                     if now >= *at {
                         *at = now.saturating_add(HAND_OVER);
-                        let line = format!("{stuck}; transferring leadership to another replica");
-                        self.log
-                            .with("version", version.ordinal)
-                            .warn(Some(&slot.service.name), &line);
+                        // A mistake in a migration file lasts until it is fixed, so log it once.
+                        if failure.is_none() || failure != version.migration_failure.load_full() {
+                            let line =
+                                format!("{stuck}; transferring leadership to another replica");
+                            self.log
+                                .with("version", version.ordinal)
+                                .warn(Some(&slot.service.name), &line);
+                        }
                         // Another replica's version may be able to use the state. Without another
                         // replica, this one waits for its component to be replaced.
                         let _ = group.hand_over().await;
@@ -121,7 +130,7 @@ impl Migrator {
                 .filter(|_| meta.form != version.form)
             {
                 is_migrated = self
-                    .migrate(slot, Arc::clone(name), group, meta.slice)
+                    .migrate(slot, version, Arc::clone(name), group, meta.slice)
                     .await?;
                 if !is_migrated {
                     break;
@@ -141,6 +150,7 @@ impl Migrator {
     async fn migrate(
         &self,
         slot: &Slot,
+        version: &Version,
         function: Arc<FunctionName>,
         group: &GroupHandle,
         slice: Option<Slice>,
@@ -166,6 +176,18 @@ impl Migrator {
         };
         match timeout_at(clock, deadline, answered).await {
             Ok(Ok(Ok(_))) => Ok(true),
+            Ok(Ok(Err(
+                error @ (CallError::Trapped { .. } | CallError::DeadlineExceeded { .. }),
+            ))) if slot.service.config.is_database() => {
+                let failure = match error {
+                    CallError::Trapped { message, .. } => message,
+                    _ => "its migrations take too long; raise limits.time".to_owned(),
+                };
+                version
+                    .migration_failure
+                    .store(Some(Arc::new(failure.clone())));
+                Err(failure)
+            }
             Ok(Ok(Err(
                 error @ (CallError::Trapped { .. } | CallError::DeadlineExceeded { .. }),
             ))) => Err(format!(

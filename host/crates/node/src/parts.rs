@@ -6,7 +6,7 @@ use bookshop_call::dispatch::ServiceId;
 use bookshop_config::{
     Config, Host, HostName, InstanceMode, ServiceConfig, ServiceName, StorageMode,
 };
-use bookshop_control::code;
+use bookshop_control::{code, migrations};
 use bookshop_ingress::http::Route;
 use bookshop_os::Os;
 use bookshop_runtime::compile::Compiler;
@@ -19,6 +19,7 @@ use bookshop_services::group::GroupHandle;
 use bookshop_services::{Services, Slot, State, supervisor};
 use bookshop_storage::volatile::Storage;
 use bookshop_telemetry::{CallStats, Callers, Log, Metrics, ServiceLog, traces};
+use bookshop_types::error_chain::chain;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -62,6 +63,12 @@ pub(crate) fn assemble(
     os: &Os,
 ) -> Result<(supervisor::Options, Ticker), StartError> {
     code::write(config, os)?;
+    for service in &config.services {
+        // The other services can still run, and `apply` can deliver the migrations.
+        if let Err(error) = migrations::write(service, os.disk.as_ref()) {
+            log.error(Some(service.name.as_str()), &chain(&error));
+        }
+    }
     let (engine, ticker) = engine(config, host, log)?;
     let slots = slots(config, host, &admins(config, host, admin), groups, log, os);
     let options = supervisor::Options {

@@ -270,8 +270,12 @@ impl Router {
             if let Some(version) = slot.reader(&snapshot.meta, function) {
                 return Ok((version, snapshot));
             }
-            if slot.running().is_none() {
-                return Err(not_running(slot));
+            let running = slot.running().ok_or_else(|| not_running(slot))?;
+            if let Some(failure) = running.migration_failure.load_full() {
+                return Err(CallError::Trapped {
+                    service: slot.service.name.to_string(),
+                    message: failure.to_string(),
+                });
             }
             let paused = timeout_at(clock, envelope.deadline, sleep(clock, LOOK)).await;
             paused.map_err(|Elapsed| unreadable(slot))?;

@@ -449,6 +449,9 @@ pub(crate) fn explain(error: &wasmtime::Error, state: &CallState, meter: &CpuMet
         )
     } else if let Some(lost) = error.downcast_ref::<LateCommitError>() {
         lost.to_string()
+    } else if state.service.config.is_database() {
+        // Its component traps only to report a failed migration.
+        reason(error)
     } else {
         format!("trapped: {}", reason(error))
     };

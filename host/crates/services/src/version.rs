@@ -2,6 +2,7 @@
 
 use crate::handler::HandlerIndices;
 use crate::pool::IdleInstances;
+use arc_swap::ArcSwapOption;
 use bookshop_call::call_error::CallError;
 use bookshop_call::signature::Signature;
 use bookshop_replica::keyspace::Meta;
@@ -21,6 +22,7 @@ use wasmtime::component::types::ComponentFunc;
 use wasmtime::component::{ComponentExportIndex, InstancePre};
 
 mod coercion_cache;
+mod schema;
 
 use coercion_cache::CoercionCache;
 
@@ -45,8 +47,8 @@ pub struct Export {
 pub struct Version {
     /// SHA-256 of the wasm file.
     pub digest: String,
-    /// The mark on states that this version has migrated, derived from the digest prefix. Never 0,
-    /// which marks unmigrated states.
+    /// The mark on states that this version has migrated, derived from the digest prefix or a
+    /// database's migrations. Never 0, which marks unmigrated states.
     pub form: u64,
     /// Version number on this host, starting at 1.
     pub ordinal: u32,
@@ -62,6 +64,8 @@ pub struct Version {
     pub run: Option<ComponentExportIndex>,
     /// The function that migrates another version's state, if any.
     pub migration: Option<Arc<FunctionName>>,
+    /// Why this version of a database failed when it last tried to migrate the state here.
+    pub migration_failure: ArcSwapOption<String>,
     /// The exported functions.
     pub exports: HashMap<FunctionName, Export>,
     /// Idle instances, if the service is pooled.
@@ -115,7 +119,11 @@ impl Version {
             run: run.filter(|_| service.config.http.is_none()),
             exports,
             http: HandlerIndices::find(&pre, functions.keys()),
-            form: form(&digest),
+            form: match service.config.is_database() {
+                true => schema::form(&embedded),
+                false => form(&digest),
+            },
+            migration_failure: ArcSwapOption::empty(),
             digest,
             ordinal,
             service,
@@ -170,6 +178,10 @@ impl Version {
     /// its own form, is unmigrated while this version has no migration, or is empty.
     #[must_use]
     pub fn reads(&self, meta: &Meta) -> bool {
+        // An empty database lacks the tables that its migrations create.
+        if self.service.config.is_database() {
+            return schema::reads(self.form, meta.form);
+        }
         meta.form == self.form
             || (meta.form == 0 && self.migration.is_none())
             || meta.data_bytes == 0
@@ -181,7 +193,7 @@ impl Version {
         form == 0 || form == self.form || self.migration.is_some()
     }
 
-    /// Returns `daemon`, `http`, `store` or `service`.
+    /// Returns `daemon`, `http`, `store`, `database` or `service`.
     #[must_use]
     pub fn kind(&self) -> &'static str {
         if self.run.is_some() {

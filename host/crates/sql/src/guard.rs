@@ -2,7 +2,7 @@
 
 use rusqlite::Connection;
 use rusqlite::config::DbConfig;
-use rusqlite::hooks::{AuthAction, AuthContext, Authorization};
+use rusqlite::hooks::{AuthAction, AuthContext, Authorization, TransactionOperation};
 use rusqlite::limits::Limit;
 
 /// The table in which the host records migrations.
@@ -75,7 +75,7 @@ pub(crate) fn restrict(connection: &Connection) -> rusqlite::Result<()> {
 pub(crate) enum Author {
     #[default]
     Guest,
-    /// A migration file. Its transaction statements are ignored, because the host runs it in one.
+    /// A migration file. Its `BEGIN` and `COMMIT` are ignored, because the host runs it in one.
     Migration,
     Host,
 }
@@ -102,6 +102,9 @@ impl Guard {
         let is_migration = self.author == Author::Migration;
         match context.action {
             _ if self.author == Author::Host => {}
+            AuthAction::Transaction {
+                operation: TransactionOperation::Rollback,
+            } if is_migration => return Err("ROLLBACK is not allowed in a migration".into()),
             AuthAction::Transaction { .. } if is_migration => return Ok(Authorization::Ignore),
             AuthAction::Transaction { .. } => {
                 return Err("BEGIN, COMMIT and ROLLBACK are not allowed as SQL; use a batch or the driver's transactions".into());

@@ -2,7 +2,7 @@
 //! changes and applies it.
 
 use crate::cli::admin::Admin;
-use crate::cli::apply::{Proposal, lines};
+use crate::cli::apply::{Proposal, Waiting, lines};
 use crate::cli::cluster_state::{WITHIN, active};
 use crate::cli::failure::Failure;
 use crate::cli::output::Style;
@@ -62,6 +62,9 @@ async fn compare(path: &Path, admin: Admin, os: &Os) -> Result<Option<String>, F
         current.revision
     );
     console::line(&format!("{since}\n{}", shown.join("\n")));
+    let current = proposal
+        .migrate(current, &Waiting::default(), &admin, os)
+        .await?;
     let put = proposal.put_in_force(
         current.revision,
         &changes,

@@ -12,18 +12,20 @@ use bookshop_admin::control::{
 };
 use bookshop_admin::data::Data;
 use bookshop_config::Config;
-use bookshop_control::components::digests;
+use bookshop_control::components::{assemble, digests};
 use bookshop_control::difference::{
     Change, DataLossPolicy, Side, StoredService, difference, note_kept_state, refusals, summary,
 };
 use bookshop_control::registry::{Application, Component, SUMMARY_BYTES_MAX, Value};
 use bookshop_os::{Os, console, process};
-use bookshop_runtime::Digest;
+use bookshop_runtime::{Digest, digest};
 use bytes::Bytes;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+
+mod migrations;
 
 /// Request timeout. The host sends several requests to the leader, which may need electing first,
 /// and contacts peers for each component.
@@ -41,6 +43,8 @@ pub(crate) struct Proposal {
     components: Vec<Component>,
     /// Local paths of components that hosts may lack.
     files: BTreeMap<Digest, PathBuf>,
+    /// The components of databases, which exist only in memory.
+    assembled: BTreeMap<Digest, Bytes>,
     /// The source of the file. A packed application's components are unpacked there.
     opened: Option<OpenedClusterFile>,
     /// The state stored on the hosts, if it was requested.
@@ -60,15 +64,22 @@ impl Proposal {
         let components = digests(&config, &target, os);
         let components = components.map_err(|error| Failure::operation(&error))?;
         let path_of = |component: &Component| {
-            let service = config.service(&component.service)?;
+            let service = config.service(&component.service);
+            let service = service.filter(|it| !it.is_database())?;
             Some((component.digest.clone(), service.wasm_path(&target)))
         };
         let files = components.iter().filter_map(path_of).collect();
+        let mut assembled: BTreeMap<Digest, Bytes> = BTreeMap::new();
+        for service in config.own_services() {
+            let code = assemble(service, os).map_err(|error| Failure::operation(&error))?;
+            assembled.extend(code.map(|code| (digest(&code), code.into())));
+        }
         Ok(Self {
             config,
             text: opened.text.clone(),
             components,
             files,
+            assembled,
             opened: Some(opened),
             data: None,
         })
@@ -94,6 +105,7 @@ impl Proposal {
             text: value.config,
             components: value.components,
             files: BTreeMap::new(),
+            assembled: BTreeMap::new(),
             opened: None,
             data: None,
         })
@@ -193,6 +205,10 @@ impl Proposal {
         let wanted = json!(MissingComponentsRequest { digests });
         let MissingComponentsResponse { missing } = admin.post(os, path, &wanted, WITHIN).await?;
         for digest in &missing {
+            if let Some(code) = self.assembled.get(digest) {
+                let _: UploadResponse = admin.hand_over(os, code.clone(), COMPONENT_WITHIN).await?;
+                continue;
+            }
             // Without a local file, a peer may have the component. If none does, the host reports
             // an error.
             let Some(file) = self.files.get(digest) else {
@@ -242,7 +258,10 @@ impl Proposal {
                 digest: newest.digest,
             });
             let path = "/v1/control/fits";
-            let _: CompatibilityResponse = admin.post(os, path, &candidate, WITHIN).await?;
+            // The host tries a migration for up to the time limit of a call.
+            let service = self.config.service(&other.service);
+            let within = WITHIN + service.map_or(Duration::ZERO, |it| it.limits.time);
+            let _: CompatibilityResponse = admin.post(os, path, &candidate, within).await?;
         }
         Ok(())
     }

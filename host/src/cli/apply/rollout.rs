@@ -46,6 +46,15 @@ impl Waiting {
         !self.no_wait
     }
 
+    /// Returns the same patience for a step that must finish before the next one starts.
+    #[must_use]
+    pub(crate) fn always(&self) -> Self {
+        Self {
+            wait: self.wait,
+            no_wait: false,
+        }
+    }
+
     /// Returns how long to wait for the hosts.
     #[must_use]
     pub(crate) fn patience(&self) -> Duration {

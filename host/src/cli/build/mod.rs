@@ -10,7 +10,7 @@ use crate::cli::oci::fetch;
 use crate::cli::progress::{Console, Progress};
 use crate::cli::{check, output};
 use bookshop_config::{Build, Config, ServiceConfig};
-use bookshop_control::code;
+use bookshop_control::{code, migrations};
 use bookshop_groups::consensus::Engines;
 use bookshop_node::COMPILED_FOLDER;
 use bookshop_os::disk::bulk::stamp;
@@ -146,7 +146,10 @@ pub(super) fn changed(config: &Config, service: &ServiceConfig, os: &Os) -> u64 
     fingerprint(&match &service.build {
         Some(Build::Cargo(_)) => staleness::files(disk, &wasm, &config.workspace()),
         Some(Build::Command(build)) => sources::of(disk, build).files,
-        None => vec![wasm],
+        None => match service.migrations() {
+            Some(folder) => sources::look(disk, &[folder.to_owned()]).files,
+            None => vec![wasm],
+        },
     })
 }
 
@@ -193,6 +196,12 @@ pub(super) async fn build(
         services: chosen.len(),
         ..BuildReport::default()
     };
+    for service in &chosen {
+        if let Err(error) = migrations::write(service, os.disk.as_ref()) {
+            progress.say(&format!("{}: {}", service.name, chain(&error)));
+            report.unbuilt.push(service.name.to_string());
+        }
+    }
     wasm(config, &chosen, mode, &mut report, os, progress).await?;
     machine_code(config, &target(config), &chosen, &mut report, os, progress).await?;
     report.took = os.clock.monotonic().saturating_sub(started);

@@ -2,7 +2,7 @@
 
 use crate::cli::failure::Failure;
 use crate::cli::output::{self, Style};
-use crate::cli::pack::Image;
+use crate::cli::pack::{Image, part};
 use crate::cli::table::Table;
 use bookshop_runtime::{Digest, digest, short_digest};
 use bytes::Bytes;
@@ -39,7 +39,10 @@ pub(super) fn describe(path: &Path, archive: &Bytes) -> Result<Description, Fail
     let application = image.application().map_err(unusable)?;
     let config = application.config(path, &application.home(path)?)?;
     let services = config.own_services().filter_map(|service| {
-        let component = application.files.get(&service.wasm)?;
+        let component = match service.is_database() {
+            true => application.files.get(&part(&service.name, "wasm"))?,
+            false => application.files.get(&service.wasm)?,
+        };
         Some(Service {
             name: service.name.to_string(),
             digest: digest(component),

@@ -5,6 +5,7 @@ use super::language::Language;
 use super::service::{ImportedInterface, Interface, find};
 use super::{Arguments, names};
 use crate::cli::failure::Failure;
+use crate::cli::new::settings::{SQL, is_sql};
 use crate::cli::wit::packages;
 use bookshop_config::{ADAPTER_FOLDER, InterfaceName};
 use bookshop_os::Disk;
@@ -107,7 +108,9 @@ pub(super) fn imported(
             Failure::usage(format!("--import: unknown interface {name}; {known}"))
         })
     };
-    arguments.import.iter().map(import).collect()
+    let is_listed = arguments.import.iter().any(|name| is_sql(name));
+    let sql = (arguments.database && !is_listed).then(|| SQL.to_owned());
+    arguments.import.iter().chain(&sql).map(import).collect()
 }
 
 /// Returns the application's directories that contain WIT files.

@@ -31,6 +31,7 @@ mod tests;
 const CLUSTER: &str = include_str!("../../../templates/application/cluster.toml");
 const README: &str = include_str!("../../../templates/application/README.md");
 const IGNORED: &str = include_str!("../../../templates/application/gitignore");
+const MIGRATION: &str = include_str!("../../../templates/application/migration.sql");
 
 /// Name of an application's first service, unless it is named after its interface.
 const FIRST: &str = "hello";
@@ -68,6 +69,9 @@ pub(super) struct Arguments {
     /// Import this interface from another service or the platform, and add the settings that it needs
     #[arg(long, value_name = "INTERFACE")]
     import: Vec<String>,
+    /// Give the service a SQL database and a directory for its migrations
+    #[arg(long)]
+    database: bool,
 }
 
 /// Runs the command.
@@ -180,7 +184,7 @@ fn make(
         offers,
         imports: imported(arguments, None, disk)?,
     };
-    let settings = plan.settings(&[]);
+    let settings = plan.settings(&[], "migrations");
     let cluster = CLUSTER.replace("{{name}}", name.as_str());
     let cluster = format!(
         "{cluster}\n{}",
@@ -195,11 +199,12 @@ fn make(
         .replace("{{lang}}", &argument(&language))
         .replace("{{test}}", plan.recipe().test)
         .replace("{{service}}", &service);
-    let around = BTreeMap::from([
+    let mut around = BTreeMap::from([
         (root.join(FILE), cluster),
         (root.join("README.md"), readme),
         (root.join(".gitignore"), IGNORED.to_owned()),
     ]);
+    around.extend(first_migration(root, &settings));
     write_service(plan, &config, &root.join(&service), around, disk)?;
     let folder = arguments.folder.display();
     let go = match arguments.folder == Path::new(".") {
@@ -251,11 +256,14 @@ fn add(
         ))
     })?;
     let hosts: Vec<String> = config.hosts.iter().map(|it| it.name.to_string()).collect();
-    let settings = plan.settings(&hosts);
+    let settings = plan.settings(&hosts, &format!("migrations/{}", plan.name));
     let section = plan.section(&format!("../{}", inside.display()), &settings);
     let (text, extended) = application.with(&section)?;
     let example = config.hosts.first().map(|host| plan.example(host.http));
-    write_service(plan, &extended, folder, BTreeMap::new(), disk)?;
+    let around = first_migration(&application.root, &settings)
+        .into_iter()
+        .collect();
+    write_service(plan, &extended, folder, around, disk)?;
     let written = disk.write_atomic(&config.path, text.as_bytes());
     written.map_err(|error| Failure::failed(format!("cannot write {file}: {error}")))?;
     Ok(format!(
@@ -265,6 +273,12 @@ fn add(
         example.unwrap_or_default(),
         notes(&settings)
     ))
+}
+
+/// Returns the path and text of the first migration, if the service has a database.
+fn first_migration(root: &Path, settings: &Settings) -> Option<(PathBuf, String)> {
+    let path = root.join(settings.migration.as_ref()?);
+    Some((path, MIGRATION.to_owned()))
 }
 
 fn notes(settings: &Settings) -> String {

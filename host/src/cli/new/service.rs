@@ -172,11 +172,18 @@ impl Plan {
         ))
     }
 
-    /// Returns the settings that the service's imports need in a cluster of these hosts.
-    pub(super) fn settings(&self, hosts: &[String]) -> Settings {
+    /// Returns the settings that the service's imports need in a cluster of these hosts. A database
+    /// gets the directory `migrations`, relative to the application.
+    pub(super) fn settings(&self, hosts: &[String], migrations: &str) -> Settings {
         let mut imports: Vec<String> = self.imports.iter().map(ImportedInterface::name).collect();
         imports.extend(self.template.is_framework.then(|| STORE.to_owned()));
-        Settings::of(&self.name, &imports, self.path().is_some(), hosts)
+        Settings::of(
+            &self.name,
+            &imports,
+            self.path().is_some(),
+            hosts,
+            migrations,
+        )
     }
 
     /// Returns the service's cluster file sections. `folder` is its directory, relative to that
@@ -202,7 +209,7 @@ impl Plan {
         lines.push(format!("folder = {folder:?}"));
         let language = || format!("language = {:?}", argument(&self.template.language));
         lines.push(recipe.build.map_or_else(language, |build| self.fill(build)));
-        format!("{}\n{}", lines.join("\n"), settings.store)
+        format!("{}\n{}", lines.join("\n"), settings.sections)
     }
 
     /// Returns an example command for a host with this HTTP address.

@@ -4,13 +4,23 @@ use bookshop_config::ServiceName;
 use bookshop_runtime::imports::capability::{grant_line, handler, setting_line};
 use std::collections::BTreeSet;
 
+/// The interface that needs a database.
+pub(super) const SQL: &str = "bookshop:platform/sql";
+
+/// Returns whether `interface` is some version of [`SQL`].
+pub(super) fn is_sql(interface: &str) -> bool {
+    interface.split('@').next() == Some(SQL)
+}
+
 /// The settings for a set of imports.
 #[derive(Debug, Default)]
 pub(super) struct Settings {
     /// Lines for the service's section.
     pub lines: BTreeSet<String>,
-    /// The section of the service's store, or nothing.
-    pub store: String,
+    /// The sections of the service's store and database, if it has them.
+    pub sections: String,
+    /// The first migration of that database, relative to the application.
+    pub migration: Option<String>,
     /// Steps that remain for the user.
     pub notes: BTreeSet<String>,
 }
@@ -22,6 +32,7 @@ impl Settings {
         imports: &[String],
         is_http: bool,
         hosts: &[String],
+        migrations: &str,
     ) -> Self {
         let mut settings = Self::default();
         let replicas = if hosts.len() >= 3 { 3 } else { 1 };
@@ -32,6 +43,9 @@ impl Settings {
             |name: &String| setting_line(name, is_http).and_then(key) == Some("replicated");
         // Replicated state serves `wasi:keyvalue` too, and rules out stores.
         let has_state = !is_http && imports.iter().any(is_replicated);
+        let place = placement
+            .as_ref()
+            .map_or_else(String::new, |it| format!("{it}\n"));
         for name in imports {
             let line = setting_line(name, is_http).or_else(|| grant_line(name));
             let Some(line) = line else { continue };
@@ -45,8 +59,7 @@ impl Settings {
                 }
                 Some("stores") => {
                     settings.add(format!("stores = {{ default = \"{service}-data\" }}"));
-                    let placement = placement.as_ref().map_or_else(String::new, |it| format!("{it}\n"));
-                    settings.store = format!("\n[store.{service}-data]\nreplicas = {replicas}\n{placement}");
+                    settings.sections = format!("\n[store.{service}-data]\nreplicas = {replicas}\n{place}");
                 }
                 Some("postgres") => {
                     settings.add("postgres = { default = { env = \"DATABASE_URL\" } }");
@@ -61,6 +74,16 @@ impl Settings {
                     "{name} calls back: export {handler} in wit/world.wit, and implement it"
                 ));
             }
+        }
+        // Replicated state has its own database.
+        if !has_state && imports.iter().any(|name| is_sql(name)) {
+            let first = format!("{migrations}/0001_init.sql");
+            settings.add(format!("databases = {{ default = \"{service}-db\" }}"));
+            settings.sections += &format!(
+                "\n[database.{service}-db]\nreplicas = {replicas}\n{place}migrations = \"../{migrations}\"\n"
+            );
+            settings.note(format!("create the tables of {service}-db in {first}"));
+            settings.migration = Some(first);
         }
         settings
     }

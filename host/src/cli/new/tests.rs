@@ -88,6 +88,21 @@ fn an_application_begins_with_one_service() {
 }
 
 #[test]
+fn a_service_with_a_database_gets_its_section_and_migrations() {
+    let root = folder("new-database");
+    new(&root, "shop --lang python --database").expect("made");
+    let shop = root.join("shop");
+    new(&shop, "audit --lang js --import bookshop:platform/sql").expect("added");
+    let config = Config::parse(&shop.join(FILE), &text(&shop.join(FILE))).expect("valid");
+    for name in ["hello", "audit"] {
+        let service = config.service(name).expect("the service exists");
+        let database = config.service(service.capabilities.sql.databases["default"].as_str());
+        let migrations = database.and_then(|it| it.migrations()).expect("a database");
+        assert_eq!(text(&migrations.join("0001_init.sql")), MIGRATION);
+    }
+}
+
+#[test]
 fn services_are_added_and_call_each_other() {
     let root = folder("new-services");
     new(&root, "shop").expect("made");

@@ -7,7 +7,7 @@ use super::text::{PackedPaths, packed};
 use crate::cli::build;
 use crate::cli::failure::Failure;
 use bookshop_config::{Config, ServiceConfig, ServiceName};
-use bookshop_control::components::digests;
+use bookshop_control::components::{assemble, digests};
 use bookshop_os::Os;
 use bookshop_runtime::files::embedded::EmbeddedFiles;
 use bookshop_runtime::files::protected::{ProtectedPaths, is_left_out};
@@ -32,10 +32,12 @@ pub(super) fn application(config: &Config, text: &str, os: &Os) -> Result<Applic
     let protected = ProtectedPaths::of(config);
     for service in config.own_services() {
         let wasm = service.wasm_path(&target);
-        let code = os
-            .disk
-            .read(&wasm)
-            .map_err(|error| Failure::failed(format!("cannot read {}: {error}", wasm.display())))?;
+        let code = match assemble(service, os).map_err(|error| Failure::operation(&error))? {
+            Some(code) => code,
+            None => os.disk.read(&wasm).map_err(|error| {
+                Failure::failed(format!("cannot read {}: {error}", wasm.display()))
+            })?,
+        };
         parts.insert(
             service.name.to_string(),
             parts_of(service, code.into(), &protected, &mut files, os)?,

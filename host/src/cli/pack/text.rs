@@ -48,6 +48,15 @@ pub(crate) fn packed(
             }
         }
     }
+    if let Some(databases) = table(document.get_mut("database")) {
+        for (name, database) in databases.iter_mut() {
+            if let (Some(parts), Some(database)) = (parts.get(name.get()), table(Some(database))) {
+                // The component contains the migrations. Its path never changes, so a new
+                // migration needs no restart.
+                put(database, "migrations", &parts.wasm);
+            }
+        }
+    }
     Ok(document.to_string())
 }
 
@@ -126,7 +135,7 @@ pub(crate) fn placed(text: &str, machines: &[String]) -> Result<String, TomlErro
             put(section, key, &format!("{at}:{port}"));
         }
     }
-    for kind in ["service", "store"] {
+    for kind in ["service", "store", "database"] {
         let Some(sections) = table(document.get_mut(kind)) else {
             continue;
         };
@@ -170,12 +179,12 @@ fn add_hosts(document: &mut DocumentMut, count: usize) {
     }
     // Pin replicated services to the original hosts. Otherwise they would exceed their replica
     // count.
-    for kind in ["service", "store"] {
+    for kind in ["service", "store", "database"] {
         let sections = table(document.get_mut(kind))
             .into_iter()
             .flat_map(TableLike::iter_mut);
         for section in sections.filter_map(|(_, section)| section.as_table_like_mut()) {
-            let has_replicas = kind == "store" || section.contains_key("replicated");
+            let has_replicas = kind != "service" || section.contains_key("replicated");
             if has_replicas && !section.get("hosts").is_some_and(Item::is_array) {
                 section.insert("hosts", Item::Value(names.clone().into()));
             }

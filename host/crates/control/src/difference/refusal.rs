@@ -72,9 +72,13 @@ pub fn refusals(
         let is_control = was.control && name == CONTROL;
         if losses == DataLossPolicy::Refused && !service.is_being_removed && !is_control {
             let what = match after.service(name) {
-                None => "is no longer in the file",
-                Some(other) if other.noun() != noun => "has changed between service and store",
-                Some(_) => "is no longer replicated",
+                None => "is no longer in the file".to_owned(),
+                Some(other) if other.noun() != noun => {
+                    let mut nouns = [noun, other.noun()];
+                    nouns.sort_unstable();
+                    format!("has changed between {}", nouns.join(" and "))
+                }
+                Some(_) => "is no longer replicated".to_owned(),
             };
             let message = format!(
                 "{what}, so all its data would be lost; make a backup (`bookshop-host backup`), then pass --accept-data-loss"

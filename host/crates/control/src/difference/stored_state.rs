@@ -5,12 +5,12 @@ use bookshop_config::{Config, ServiceConfig};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A service or store that has state.
+/// A service, store or database that has state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoredService {
-    /// The name of the service or store.
+    /// Its name.
     pub name: String,
-    /// `service` or `store`.
+    /// `service`, `store` or `database`.
     pub kind: String,
     /// The partition key.
     pub by: Option<String>,

@@ -150,6 +150,24 @@ fn services_come_and_go() {
 }
 
 #[test]
+fn changes_of_databases_are_shown() {
+    let before = "[database.a]\nreplicas = 1\n[service.shop]\nwasm = \"s.wasm\"\n";
+    let after = "[database.a]\nreplicas = 1\nmigrations = \"m\"\nlimits = { writes = \"1GiB\", transaction = \"9s\" }\n[database.b]\nreplicas = 1\n[service.shop]\nwasm = \"s.wasm\"\nlimits.writes = \"2MiB\"\ndatabases = { default = \"b\" }\n";
+    let [before, after] = [before, after].map(|services| file("", &["alpha"], services));
+    check(
+        &before,
+        &after,
+        expect![[r#"
+        ~ database a: limits.writes 64MiB → 1GiB
+        ~ database a: limits.transaction 5s → 9s
+        ~ database a: migrations unset → config/m
+        ~ service shop: limits.writes 1MiB → 2MiB
+        ~ service shop: databases.default unset → b
+        + database b (on alpha); it begins empty"#]],
+    );
+}
+
+#[test]
 fn stores_are_shown_as_the_file_has_them() {
     let before = "[store.a]\nreplicas = 1\n[service.shop]\nwasm = \"s.wasm\"\n";
     let after = "[store.a]\nreplicas = 1\nttl = \"1h\"\n[store.b]\nreplicas = 1\n[service.shop]\nwasm = \"s.wasm\"\nstores = { default = \"b\" }\n";

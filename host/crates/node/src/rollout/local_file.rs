@@ -26,7 +26,9 @@ impl Rollout {
         let components = self.own_components().await?;
         let missing = components.iter().filter_map(|it| match it {
             Err(ComponentsError::Missing { service, .. }) => Some(service.clone()),
-            Ok(_) | Err(ComponentsError::Unusable { .. }) => None,
+            Ok(_) | Err(ComponentsError::Unusable { .. } | ComponentsError::Migrations { .. }) => {
+                None
+            }
         });
         self.status
             .send_modify(|status| status.undelivered = missing.collect());

@@ -2,6 +2,7 @@
 
 use super::comparison::{CALLS_MIN, Comparison, Verdict};
 use super::{RevisionFailure, Rollout};
+use crate::migration::has_form;
 use bookshop_config::{PinnedComponent, Swap};
 use bookshop_os::clock::sleep;
 use bookshop_runtime::short_digest;
@@ -52,7 +53,10 @@ impl Rollout {
         if !slot.service.config.is_placed_on(&self.host) {
             return Ok(());
         }
-        let watched = self.watch(slot, recent).await;
+        let watched = match slot.service.config.is_database() {
+            true => self.migrated(slot).await,
+            false => self.watch(slot, recent).await,
+        };
         // Stop sending calls to the previous version. This fails only if the host is stopping.
         let _ = self.supervisor.canary(service, None).await;
         let (Err(worse), Some(before)) = (watched, before) else {
@@ -70,6 +74,21 @@ impl Rollout {
         let now = self.os.clock.monotonic();
         slot.service.figures.begin_anew(now);
         Err(worse)
+    }
+
+    /// Waits until a database that this host leads has applied its migrations. Its code is the same
+    /// in every version, so errors and latency would only measure its callers.
+    async fn migrated(&self, slot: &Slot) -> Result<(), RevisionFailure> {
+        while let Some(version) = slot.running() {
+            if let Some(failure) = version.migration_failure.load_full() {
+                return Err(RevisionFailure::Worse(failure.to_string()));
+            }
+            if has_form(slot, version.form) || !slot.groups.iter().any(|it| it.serves()) {
+                break;
+            }
+            sleep(self.os.clock.as_ref(), LOOK).await;
+        }
+        Ok(())
     }
 
     /// Monitors a service for its configured watch period, and longer while the verdict is

@@ -10,6 +10,8 @@ use std::time::SystemTime;
 
 /// What precedes the path in the name of a file section.
 pub const SECTION_PREFIX: &str = "bookshop:file:";
+/// The directory, directly below `/`, in which a database's component carries its migrations.
+pub const MIGRATIONS: &str = "migrations";
 /// Maximum length of a path. It also bounds the depth of the tree.
 const PATH_BYTES_MAX: usize = 1024;
 /// Maximum number of files and directories. The host builds the tree before it knows the service,
@@ -89,6 +91,20 @@ impl EmbeddedFiles {
         self.content_bytes + self.entries * ENTRY_BYTES
     }
 
+    /// Returns the name and content of each file in [`MIGRATIONS`], ordered by name.
+    pub fn migrations(&self) -> impl Iterator<Item = (&str, &Bytes)> {
+        let folder = self.root.as_ref().and_then(|it| it.entries.get(MIGRATIONS));
+        let entries = folder.and_then(|node| match node {
+            Node::Folder(folder) => Some(&folder.entries),
+            Node::File(_) => None,
+        });
+        let entries = entries.into_iter().flatten();
+        entries.filter_map(|(name, node)| match node {
+            Node::File(file) => Some((name.as_str(), &file.content)),
+            Node::Folder(_) => None,
+        })
+    }
+
     fn add(
         &mut self,
         root: &mut MemoryDirectory,
@@ -145,6 +161,25 @@ fn names(path: &[u8]) -> Result<std::str::Split<'_, char>, &'static str> {
         return Err("is in /tmp, which is reserved for temporary files; move it, such as to /app");
     }
     Ok(names)
+}
+
+/// Appends a section for the file at the absolute `path` to `component`.
+pub fn append(component: &mut Vec<u8>, path: &str, content: &[u8]) {
+    let name = with_length(format!("{SECTION_PREFIX}{path}").as_bytes());
+    component.push(CUSTOM_SECTION);
+    component.extend(with_length(&[&name, content].concat()));
+}
+
+/// The inverse of [`sized`].
+fn with_length(bytes: &[u8]) -> Vec<u8> {
+    let (mut length, mut all) = (bytes.len(), Vec::new());
+    while length >= 0x80 {
+        all.push(length.to_le_bytes()[0] | 0x80);
+        length >>= 7;
+    }
+    all.push(length.to_le_bytes()[0]);
+    all.extend_from_slice(bytes);
+    all
 }
 
 /// Returns `component` without the file sections at its end.

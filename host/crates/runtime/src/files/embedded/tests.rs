@@ -8,16 +8,6 @@ use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use std::collections::BTreeMap;
 
-fn with_length(bytes: &[u8]) -> Vec<u8> {
-    let (mut length, mut all) = (bytes.len(), Vec::new());
-    while length >= 0x80 {
-        all.push(length.to_le_bytes()[0] | 0x80);
-        length >>= 7;
-    }
-    all.push(length.to_le_bytes()[0]);
-    [all, bytes.to_vec()].concat()
-}
-
 fn custom(name: &[u8], content: &[u8]) -> Vec<u8> {
     let payload = [&with_length(name), content].concat();
     [vec![CUSTOM_SECTION], with_length(&payload)].concat()

@@ -2,12 +2,15 @@
 //! `[database.NAME]` as `bookshop:database/engine`.
 
 use crate::files::Node;
+use crate::files::embedded::MIGRATIONS;
 use crate::imports::capability::{Capability, Link, Requirement};
 use crate::imports::{CallState, HasCallState, NoState, StoreData};
+use bookshop_config::HOST;
 use bookshop_replica::transaction::TransactionError;
 use bookshop_sql::file::{Snapshot, Write};
 use bookshop_sql::migrations::Migration;
 use bookshop_sql::protocol::Encoded;
+use bookshop_sql::transfer::Load;
 use bookshop_sql::{Context, Engine, Error, Limits, Request, Response};
 use std::sync::Arc;
 use std::time::Duration;
@@ -77,6 +80,16 @@ impl CallState {
         Ok(done.outcomes)
     }
 
+    /// Runs a step of an operator's load, which may apply migrations.
+    async fn load(&mut self, step: Load) -> Response {
+        let (mut context, service) = (self.sql_context("")?, Arc::clone(&self.service));
+        context.limits.cpu = service.config.limits.time;
+        let engine = service.capabilities.get::<Engine>();
+        let done = engine.load(context, step, self.migrations()).await?;
+        self.write_sql(done.writes)?;
+        Ok(done.outcomes)
+    }
+
     pub(super) fn write_sql(&mut self, writes: Vec<Write>) -> Result<(), Error> {
         if writes.is_empty() {
             return Ok(());
@@ -89,10 +102,10 @@ impl CallState {
         })
     }
 
-    /// Returns the migrations that are embedded in the component, in the order of their names.
+    /// Returns the migrations that are embedded in the component.
     fn migrations(&self) -> Vec<Migration> {
         let root = self.files.embedded.as_ref();
-        let Some(Node::Folder(folder)) = root.and_then(|it| it.entries.get("migrations")) else {
+        let Some(Node::Folder(folder)) = root.and_then(|it| it.entries.get(MIGRATIONS)) else {
             return Vec::new();
         };
         let migration = |(name, node): (&String, &Node)| match node {
@@ -113,6 +126,7 @@ fn no_state(error: NoState) -> Error {
 impl engine::Host for CallState {
     async fn run(&mut self, request: String) -> wasmtime::Result<String> {
         let response = match Request::decode(&request) {
+            Some(Request::Load(step)) if &*self.envelope.caller == HOST => self.load(step).await,
             Some(request) => self.run_sql("", request).await,
             None => Err(Error::Unavailable {
                 message: "the database does not understand the request; upgrade all hosts".into(),

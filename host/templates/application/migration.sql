@@ -1,0 +1,7 @@
+-- The database applies each numbered file in this directory once, in order. It skips this file
+-- until it has a statement. To change the schema after that, add 0002_NAME.sql.
+--
+-- CREATE TABLE notes (
+--   id INTEGER PRIMARY KEY,
+--   text TEXT NOT NULL
+-- );
