@@ -5,17 +5,14 @@ from functools import partial
 from typing import Any
 
 from componentize_py_types import Err
-from wit_world import imports
+from wit_world.imports import bookshop_sql as sql
 
 from . import errors
 from .values import Outcome, Statement
 
 # SQLAlchemy needs a version before the host is available, so this is a lower bound.
 VERSION: tuple[int, ...] = (3, 55, 0)
-
-# The world may lack the interface if the service has no database.
-sql: Any = getattr(imports, "bookshop_sql", None)
-_CASES = {int: sql.Value_Integer, float: sql.Value_Real, str: sql.Value_Text, bytes: sql.Value_Blob} if sql else {}
+_CASES = {int: sql.Value_Integer, float: sql.Value_Real, str: sql.Value_Text, bytes: sql.Value_Blob}
 
 
 class _Session:
@@ -34,9 +31,6 @@ class _Session:
 
 class Database(_Session):
     def __init__(self, name: str) -> None:
-        if sql is None:
-            advice = f'add databases = {{ {name} = "data" }} to its section, and a section [database.data]'
-            raise errors.InterfaceError(f"the service has no database {name}; {advice}")
         super().__init__(partial(sql.query, name), partial(sql.batch, name), partial(sql.script, name))
         self._name = name
 

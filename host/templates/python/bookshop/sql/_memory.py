@@ -17,8 +17,7 @@ from .values import Outcome, Statement
 
 VERSION: tuple[int, ...] = sqlite3.sqlite_version_info
 
-_TEMPORARY = (sqlite3.SQLITE_CREATE_TEMP_TABLE, sqlite3.SQLITE_CREATE_TEMP_TRIGGER, sqlite3.SQLITE_CREATE_TEMP_VIEW)
-_REFUSED = (sqlite3.SQLITE_ATTACH, sqlite3.SQLITE_TRANSACTION, *_TEMPORARY)
+_REFUSED = (sqlite3.SQLITE_ATTACH, sqlite3.SQLITE_TRANSACTION)
 
 
 class _Copy(sqlite3.Connection):
