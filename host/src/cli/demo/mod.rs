@@ -1,5 +1,5 @@
-//! `bookshop-host demo`: runs the embedded bookshop on three local hosts, or an embedded course
-//! application.
+//! `bookshop-host demo`: runs the embedded bookshop or an example on three local hosts, or an
+//! embedded course application.
 
 use crate::cli::failure::Failure;
 use crate::cli::launcher;
@@ -10,12 +10,15 @@ use bookshop_config::{Config, Host};
 use bookshop_os::{Os, console, process};
 use clap::Args;
 use course::Course;
+use example::Example;
 use ports::Ports;
+use std::io;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
 mod course;
 mod embedded;
+mod example;
 mod ports;
 
 /// The name of the shop's cluster file.
@@ -29,6 +32,9 @@ pub(super) struct Arguments {
     /// Run a course application instead of the shop
     #[arg(long, value_name = "NAME", conflicts_with_all = ["application", "port", "listen"])]
     course: Option<Course>,
+    /// Build and run an example application instead of the shop
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["application", "course"])]
+    example: Option<Example>,
     /// HTTP port of the shop; the next eleven ports are used too. Defaults to the ports in the
     /// manual, or to free ports if those are taken
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..=i64::from(Ports::FIRST_MAX)))]
@@ -54,6 +60,9 @@ pub(super) async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
         let first = format!("Try it:               {}", course.first_command(&folder));
         return launch(&application, &folder, |_| first, os).await;
     }
+    if let Some(Example::Conduit) = arguments.example {
+        return conduit(arguments, os).await;
+    }
     let shop = match &arguments.application {
         Some(file) => match cluster_input::read(file, os)? {
             ClusterInput::Packed(application) => Some(application),
@@ -62,14 +71,7 @@ pub(super) async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
         None => embedded::application(SHOP),
     };
     let shop = shop.ok_or_else(|| not_inside("the bookshop", SHOP))?;
-    let ports = match arguments.port {
-        Some(first) => Ports::from(first),
-        None => Ports::free(os).ok_or_else(|| {
-            Failure::failed(
-                "no free ports found; pass the first of twelve consecutive free ports with --port",
-            )
-        })?,
-    };
+    let ports = ports(arguments.port, os)?;
     // A shop's data is tied to its hosts' addresses.
     let folder = folder(arguments.data, &ports.name())?;
     let first = |host: &Host| {
@@ -81,6 +83,27 @@ pub(super) async fn run(arguments: Arguments, os: &Os) -> Result<(), Failure> {
     launch(&ports.assign(shop, arguments.listen), &folder, first, os).await
 }
 
+async fn conduit(arguments: Arguments, os: &Os) -> Result<(), Failure> {
+    let ports = ports(arguments.port, os)?;
+    let folder = folder(arguments.data, &format!("conduit-{}", ports.name()))?;
+    example::create_token_key(&folder, os)?;
+    console::line(
+        "conduit is built from its sources; that needs Node 20 or later, and npm downloads packages on the first run",
+    );
+    let first = |host: &Host| {
+        let port = host.http.port();
+        format!("Try it:               curl localhost:{port}/api/articles")
+    };
+    let application = ports.assign(example::conduit(), arguments.listen);
+    launch(&application, &folder, first, os).await
+}
+
+fn ports(first: Option<u16>, os: &Os) -> Result<Ports, Failure> {
+    let taken = "no free ports found; pass the first of twelve consecutive free ports with --port";
+    let ports = first.map(Ports::from).or_else(|| Ports::free(os));
+    ports.ok_or_else(|| Failure::failed(taken))
+}
+
 /// Unpacks and runs the application. `first` returns a getting-started hint for its first host.
 async fn launch(
     application: &Application,
@@ -89,12 +112,7 @@ async fn launch(
     os: &Os,
 ) -> Result<(), Failure> {
     let written = application.unpack(folder, os.disk.as_ref());
-    written.map_err(|(path, error)| {
-        let path = path.display();
-        Failure::failed(format!(
-            "cannot write {path}: {error}; choose another directory with --data"
-        ))
-    })?;
+    written.map_err(|(path, error)| cannot_write(&path, &error))?;
     let file = folder.join(CLUSTER_FILE);
     let config =
         Config::parse(&file, &application.text).expect("embedded cluster files are tested");
@@ -114,6 +132,13 @@ async fn launch(
         ..launcher::Options::new(file, os.clone())
     };
     launcher::run(options).await.map_err(run::failure)
+}
+
+fn cannot_write(path: &Path, error: &io::Error) -> Failure {
+    let path = path.display();
+    Failure::failed(format!(
+        "cannot write {path}: {error}; choose another directory with --data"
+    ))
 }
 
 fn not_inside(what: &str, file: &str) -> Failure {

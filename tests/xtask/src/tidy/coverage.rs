@@ -80,8 +80,9 @@ fn components(tree: &Tree) -> BTreeSet<String> {
 }
 
 fn has_own_tests(tree: &Tree, component: &str) -> bool {
-    tree.below(&format!("components/{component}/"))
-        .any(|file| Source::of(&file.text).code.contains("#[test]"))
+    tree.below(&format!("components/{component}/")).any(|file| {
+        file.path.ends_with(".test.ts") || Source::of(&file.text).code.contains("#[test]")
+    })
 }
 
 /// Returns whether a literal names a guest: `"hostile"`, `"hostile.wat"`, `"fixture_hostile.wasm"`,
