@@ -22,6 +22,7 @@ mod masking;
 pub mod metrics;
 pub mod output;
 pub mod rate;
+pub mod statements;
 pub mod traces;
 
 pub use bookshop_os::json_stderr::timestamp;

@@ -2,6 +2,7 @@
 
 use super::Notes;
 use crate::metrics::clean;
+use crate::statements::StatementText;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -9,6 +10,8 @@ use std::time::Duration;
 const PARTS_MAX: usize = 64;
 /// Longer names are truncated.
 const NAME_BYTES_MAX: usize = 64;
+/// The same for SQL, whose first words rarely identify it.
+const STATEMENT_BYTES_MAX: usize = 256;
 
 /// The parts of one recorded call.
 #[derive(Debug, Default)]
@@ -73,13 +76,23 @@ impl Part {
     /// Starts a part, unless the call has too many or has ended.
     #[must_use]
     pub fn begin(notes: &Arc<Notes>, name: &str, now: Duration) -> Option<Self> {
+        Self::named(notes, || clean(name, NAME_BYTES_MAX), now)
+    }
+
+    /// Like [`Self::begin`], for a part that runs SQL.
+    #[must_use]
+    pub fn statement(notes: &Arc<Notes>, text: &StatementText, now: Duration) -> Option<Self> {
+        Self::named(notes, || text.redacted(STATEMENT_BYTES_MAX), now)
+    }
+
+    fn named(notes: &Arc<Notes>, name: impl FnOnce() -> String, now: Duration) -> Option<Self> {
         let mut known = notes.parts.lock();
         if known.is_over || known.all.len() == PARTS_MAX {
             return None;
         }
         let within = known.innermost();
         known.all.push(TimedPart {
-            name: clean(name, NAME_BYTES_MAX).into(),
+            name: name().into(),
             within,
             began: now,
             ended: None,
