@@ -149,10 +149,10 @@ class Application:
         return output
 
     @contextmanager
-    def running(self, command: str = "run", file: str = "config/cluster.toml") -> Iterator[None]:
+    def running(self, command: str = "run", file: str = "config/cluster.toml", *options: str) -> Iterator[None]:
         """Runs the cluster with `run` or `dev` for the duration of the block."""
         with self.log.open("wb") as log:
-            arguments = [str(PROGRAM), command, file]
+            arguments = [str(PROGRAM), command, file, *options]
             process = subprocess.Popen(arguments, cwd=self.root, env=self.environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         try:
             until("the cluster is up", lambda: process.poll() is not None or " is up" in self.output(), BUILD_SECONDS)

@@ -16,7 +16,8 @@ export async function values() {
   equal(await echo(1.5), [[1.5, "real"]]);
   equal(await echo(7n), [[7, "integer"]]);
   for (const large of [2n ** 53n + 1n, 2n ** 63n - 1n, -(2n ** 63n)]) equal(await echo(large), [[large, "integer"]]);
-  for (const text of ["", "\ufeffTšehhov\0📚'; --"]) equal(await echo(text), [[text, "text"]]);
+  for (const text of ["", "\ufeffTšehhov 📚'; --"]) equal(await echo(text), [[text, "text"]]);
+  equal(await db.prepare("SELECT hex(?)").bind("a\0b").raw(), [["610062"]]);
   equal(await echo(new Date(0)), [["1970-01-01T00:00:00.000Z", "text"]]);
   equal(await echo(bytes.buffer), [[bytes, "blob"]]);
   equal(await echo(bytes.subarray(1)), [[Uint8Array.of(255, 7), "blob"]]);

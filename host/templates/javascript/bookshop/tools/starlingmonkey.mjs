@@ -54,7 +54,11 @@ function adjust({ jsBindings, imports, exports }) {
     const drop = `finalizationRegistry_import$${scope}$${resource}.unregister(this); $resource_import$${scope}$drop$${resource}(this[symbolRscHandle]);`;
     return jsBindings.includes(`class ${name} `) ? "" : `class ${name} { [symbolDispose]() { ${drop} } }`;
   });
-  const generated = jsBindings.replace(/^\s*_debugLog\([^]*?\);$/gm, "").replaceAll("defineBuiltinModule(", "$$defineModule(");
+  const generated = jsBindings
+    .replace(/^\s*_debugLog\([^]*?\);$/gm, "")
+    .replaceAll("defineBuiltinModule(", "$$defineModule(")
+    // By default, the decoder drops a byte-order mark at the start of a string.
+    .replace("new TextDecoder()", 'new TextDecoder("utf-8", { ignoreBOM: true })');
   return [before, generated, ...classes, after].join("\n");
 }
 
