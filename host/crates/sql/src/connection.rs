@@ -3,12 +3,14 @@
 use crate::engine::Context;
 use crate::file::{Header, PAGE_BYTES, Write};
 use crate::guard::{self, Author, Guard};
-use crate::meter::{FUEL_PER_CALL, INSTRUCTIONS_PER_CALL, Meter, Stop, Timer};
+use crate::meter::{
+    ALLOCATED_BYTES_PER_FUEL, FUEL_PER_CALL, INLINE_FUEL, INSTRUCTIONS_PER_CALL, Meter, Stop, Timer,
+};
 use crate::pager::Pager;
 use crate::types::Error;
-use crate::{lock, math};
-use bookshop_sqlite::MemoryBudget;
-use rusqlite::hooks::AuthContext;
+use crate::{functions, lock, math};
+use bookshop_sqlite::{ForgottenChanges, MemoryBudget};
+use rusqlite::hooks::{AuthAction, AuthContext, Authorization};
 use std::sync::{Arc, Mutex};
 
 /// Work on the calling thread may allocate this much, in blocks of this size. Larger values take
@@ -24,6 +26,7 @@ pub(crate) struct Connection {
     sqlite: Option<rusqlite::Connection>,
     pub pager: Arc<Mutex<Pager>>,
     guard: Arc<Mutex<Guard>>,
+    changes: ForgottenChanges,
     memory_bytes: usize,
     /// The fuel that the last work used.
     pub fuel: u64,
@@ -43,6 +46,7 @@ impl Connection {
             sqlite: None,
             pager: Arc::default(),
             guard: Arc::default(),
+            changes: ForgottenChanges::default(),
             memory_bytes: 0,
             fuel: 0,
         }
@@ -79,13 +83,23 @@ impl Connection {
         }
         {
             let mut pager = lock(&self.pager);
-            pager.meter = Meter::new(timer);
+            pager.meter = Meter::new(timer, &context.os.clock);
             pager.writes_bytes_max = context.limits.writes_bytes.unwrap_or(0);
         }
-        let result = bookshop_sqlite::enter(&mut budget, context.time_ms, || {
+        lock(&self.guard).has_snippet = false;
+        let (pager, guard) = (Arc::clone(&self.pager), Arc::clone(&self.guard));
+        let may_allocate = move |bytes, growth| {
+            if growth == functions::TOO_MANY_MATCHES && lock(&guard).has_snippet {
+                lock(&pager).meter.stop(functions::too_many_matches());
+            }
+            lock(&pager)
+                .meter
+                .spend(bytes as u64 / ALLOCATED_BYTES_PER_FUEL)
+        };
+        let run = || {
             let sqlite = match &mut self.sqlite {
                 Some(sqlite) => sqlite,
-                closed => closed.insert(open(&self.pager, &self.guard)?),
+                closed => closed.insert(open(&self.pager, &self.guard, &self.changes)?),
             };
             work(&Session {
                 sqlite,
@@ -93,6 +107,9 @@ impl Connection {
                 guard: &self.guard,
                 context,
             })
+        };
+        let result = bookshop_sqlite::enter(&mut budget, context.time_ms, || {
+            bookshop_sqlite::watch_allocations(may_allocate, run)
         });
         let meter = std::mem::take(&mut lock(&self.pager).meter);
         (self.memory_bytes, self.fuel) = (budget.used_bytes, meter.fuel);
@@ -126,6 +143,7 @@ impl Connection {
         });
         self.memory_bytes = budget.used_bytes;
         bookshop_sqlite::forget_last_insert(sqlite);
+        self.changes.forget(sqlite);
         is_ended && lock(&self.pager).release()
     }
 }
@@ -158,19 +176,32 @@ fn run_as_host(
 fn open(
     pager: &Arc<Mutex<Pager>>,
     guard: &Arc<Mutex<Guard>>,
+    changes: &ForgottenChanges,
 ) -> rusqlite::Result<rusqlite::Connection> {
     let mut sqlite = bookshop_sqlite::open(Arc::clone(pager) as _)?;
     let (pager, guard) = (Arc::clone(pager), Arc::clone(guard));
-    let is_stopped = move || !lock(&pager).meter.spend(FUEL_PER_CALL);
+    let metered = Arc::clone(&pager);
+    let is_stopped = move || !lock(&metered).meter.spend(FUEL_PER_CALL);
     sqlite.progress_handler(INSTRUCTIONS_PER_CALL, Some(is_stopped))?;
     guard::restrict(&sqlite)?;
     math::register(&sqlite)?;
+    functions::register(&sqlite, &pager)?;
+    changes.register(&sqlite)?;
     sqlite.set_prepared_statement_cache_capacity(STATEMENTS_CACHED);
     sqlite.execute_batch(&format!(
         "PRAGMA page_size = {PAGE_BYTES}; PRAGMA temp_store = MEMORY; PRAGMA journal_mode = MEMORY;
          PRAGMA synchronous = OFF; PRAGMA foreign_keys = ON"
     ))?;
     sqlite.authorizer(Some(move |context: AuthContext<'_>| {
+        if let AuthAction::Function { function_name } = context.action
+            && functions::is_costly(function_name)
+        {
+            lock(&guard).is_costly = true;
+            lock(&guard).has_snippet |= function_name.eq_ignore_ascii_case("snippet");
+            if !lock(&pager).meter.spend(INLINE_FUEL + 1) {
+                return Authorization::Deny;
+            }
+        }
         lock(&guard).authorize(&context)
     }))?;
     Ok(sqlite)

@@ -11,6 +11,7 @@ use bookshop_sqlite::without_refusals;
 use rusqlite::functions::{Context, FunctionFlags, SubType};
 use rusqlite::types::{Assign, ToSql, Value, ValueRef};
 use rusqlite::{Connection, ffi};
+use std::ops::Range;
 use std::sync::{Arc, Mutex};
 
 /// The most steps of one call. A step takes up to about 4 ns, so this is about a second.
@@ -68,6 +69,17 @@ pub(crate) fn is_costly(name: &str) -> bool {
         "snippet",
     ];
     NAMES.iter().any(|it| name.eq_ignore_ascii_case(it))
+}
+
+/// `snippet` compares all pairs of matches in a row, and FTS5 offers no way to wrap it. But it first
+/// collects them in an array that doubles, with 12 bytes for each. Refusing this growth stops it.
+pub(crate) const TOO_MANY_MATCHES: Range<usize> = 12 * MATCHES_MAX..24 * MATCHES_MAX;
+const MATCHES_MAX: usize = 8192;
+
+pub(crate) fn too_many_matches() -> Error {
+    Error::LimitExceeded(format!(
+        "a row has more than {MATCHES_MAX} matches, which is too many for snippet(); search for rarer words, or use highlight()"
+    ))
 }
 
 /// Replaces the functions with wrappers that charge the meter of `pager`.

@@ -1,9 +1,9 @@
 //! What untrusted SQL may do: SQLite's limits, and the authorizer that checks each statement.
 
-use rusqlite::Connection;
 use rusqlite::config::DbConfig;
 use rusqlite::hooks::{AuthAction, AuthContext, Authorization, TransactionOperation};
 use rusqlite::limits::Limit;
+use rusqlite::{Connection, ffi};
 
 /// The table in which the host records migrations.
 pub(crate) const MIGRATIONS_TABLE: &str = "_bookshop_migrations";
@@ -60,6 +60,9 @@ const PRAGMAS_WITHOUT_VALUE: [&str; 16] = [
     "schema_version",
 ];
 
+/// Functions that take a file or a pointer. Disabling `fts3_tokenizer` does not cover bound arguments.
+const FUNCTIONS_DENIED: [&str; 2] = ["fts3_tokenizer", "load_extension"];
+
 /// Applies the limits and disables the features that let SQL corrupt a file.
 pub(crate) fn restrict(connection: &Connection) -> rusqlite::Result<()> {
     for (limit, value) in LIMITS {
@@ -88,6 +91,10 @@ pub(crate) struct Guard {
     pub denial: Option<String>,
     /// The connection has state that the next request must not see.
     pub is_private: bool,
+    /// A statement was prepared that must not run on the calling thread.
+    pub is_costly: bool,
+    /// The current work calls `snippet`.
+    pub has_snippet: bool,
 }
 
 impl Guard {
@@ -109,13 +116,28 @@ impl Guard {
             AuthAction::Transaction { .. } => {
                 return Err("BEGIN, COMMIT and ROLLBACK are not allowed as SQL; use a batch or the driver's transactions".into());
             }
-            AuthAction::Attach { .. } | AuthAction::Detach { .. } => {
+            // rusqlite does not recognize these two if their argument is an expression.
+            AuthAction::Attach { .. }
+            | AuthAction::Detach { .. }
+            | AuthAction::Unknown {
+                code: ffi::SQLITE_ATTACH | ffi::SQLITE_DETACH,
+                ..
+            } => {
                 return Err("ATTACH and DETACH are not allowed".into());
+            }
+            AuthAction::Function { function_name }
+                if FUNCTIONS_DENIED
+                    .iter()
+                    .any(|it| it.eq_ignore_ascii_case(function_name)) =>
+            {
+                return Err(format!("{function_name}() is not allowed"));
             }
             AuthAction::Pragma {
                 pragma_name,
                 pragma_value,
             } => {
+                // The temporary database has its own `user_version` and `application_id`.
+                self.is_private |= context.database_name == Some("temp");
                 return pragma(
                     &pragma_name.to_ascii_lowercase(),
                     pragma_value,
@@ -128,6 +150,11 @@ impl Guard {
             | AuthAction::AlterTable { table_name, .. }
             | AuthAction::DropTable { table_name }
             | AuthAction::CreateTable { table_name }
+            | AuthAction::CreateIndex { table_name, .. }
+            | AuthAction::CreateView {
+                view_name: table_name,
+            }
+            | AuthAction::CreateVtable { table_name, .. }
             | AuthAction::CreateTrigger { table_name, .. }
             | AuthAction::CreateTempTable { table_name }
             | AuthAction::CreateTempTrigger { table_name, .. }

@@ -17,6 +17,7 @@ mod connection;
 mod engine;
 mod errors;
 pub mod file;
+mod functions;
 mod guard;
 mod math;
 mod meter;
@@ -27,9 +28,11 @@ pub mod protocol;
 mod statement;
 mod transaction;
 mod transactions;
+pub mod transfer;
 mod types;
 
 pub use engine::{Context, Done, Engine, Limits};
+pub use math::register as register_math;
 pub use protocol::{Request, Response};
 pub use types::{Column, Error, Mode, Outcome, Statement, Value};
 

@@ -47,7 +47,10 @@ const BINARY: [Binary; 5] = [
 ];
 
 /// Adds the functions. SQLite turns a result that is not a number into `NULL`.
-pub(crate) fn register(connection: &Connection) -> rusqlite::Result<()> {
+///
+/// # Errors
+/// SQLite has no memory.
+pub fn register(connection: &Connection) -> rusqlite::Result<()> {
     let flags = FunctionFlags::SQLITE_UTF8
         | FunctionFlags::SQLITE_DETERMINISTIC
         | FunctionFlags::SQLITE_INNOCUOUS;
@@ -78,7 +81,7 @@ fn positive(number: f64) -> f64 {
 
 /// Returns an argument as a number, or `NULL` if it is none.
 fn numeric(call: &Context<'_>, index: usize) -> Value {
-    match call.get_raw(index) {
+    match bookshop_sqlite::without_refusals(|| call.get_raw(index)) {
         ValueRef::Integer(number) => Value::Integer(number),
         ValueRef::Real(number) => Value::Real(number),
         ValueRef::Text(text) => {

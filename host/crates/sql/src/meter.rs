@@ -1,7 +1,7 @@
 //! Stops SQLite when a request has used its time, or was cancelled.
 
 use crate::types::Error;
-use bookshop_os::Clock;
+use bookshop_os::{Clock, usage};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -10,13 +10,15 @@ use std::time::Duration;
 pub(crate) const INSTRUCTIONS_PER_CALL: i32 = 500;
 /// The fuel for those instructions. One unit is a page read or a row, at most about 2 µs.
 pub(crate) const FUEL_PER_CALL: u64 = 5;
+/// Allocating and filling this much memory is also one unit.
+pub(crate) const ALLOCATED_BYTES_PER_FUEL: u64 = 4 << 10;
 /// The fuel of a request on the calling thread: about a millisecond. Fuel, unlike a clock, gives
 /// the same decision on a busy machine and in the simulator.
 pub(crate) const INLINE_FUEL: u64 = 500;
 /// The fuel between two readings of the clock.
-const FUEL_PER_CHECK: u64 = 20;
-/// A longer gap between two readings means that the thread was waiting for a core.
-const GAP_MAX: Duration = Duration::from_millis(2);
+const FUEL_PER_CHECK: u64 = FUEL_PER_CALL;
+/// Ends work on the calling thread whose instructions are much slower than their fuel assumes.
+const INLINE_TIME_MAX: Duration = Duration::from_millis(5);
 
 /// The limits of work on a blocking thread.
 pub(crate) struct Timer {
@@ -37,11 +39,15 @@ pub(crate) enum Stop {
 enum Allowance {
     #[default]
     Unlimited,
-    Inline,
+    Inline {
+        clock: Arc<dyn Clock>,
+        began: Duration,
+    },
     Timed {
         timer: Timer,
-        used: Duration,
-        checked_at: Duration,
+        began: Duration,
+        /// The thread's CPU time at `began`.
+        cpu_before: Duration,
     },
 }
 
@@ -56,12 +62,19 @@ pub(crate) struct Meter {
 
 impl Meter {
     /// Starts measuring work on a blocking thread, or on the calling thread if there is no `timer`.
-    pub(crate) fn new(timer: Option<Timer>) -> Self {
-        let allowance = timer.map_or(Allowance::Inline, |timer| Allowance::Timed {
-            used: Duration::ZERO,
-            checked_at: timer.clock.monotonic(),
-            timer,
-        });
+    pub(crate) fn new(timer: Option<Timer>, clock: &Arc<dyn Clock>) -> Self {
+        let began = clock.monotonic();
+        let allowance = match timer {
+            None => Allowance::Inline {
+                clock: Arc::clone(clock),
+                began,
+            },
+            Some(timer) => Allowance::Timed {
+                timer,
+                began,
+                cpu_before: usage::thread_cpu(),
+            },
+        };
         Self {
             allowance,
             ..Self::default()
@@ -82,20 +95,24 @@ impl Meter {
         self.stopped.is_none()
     }
 
-    fn check(&mut self) -> Option<Stop> {
-        let (timer, used, checked_at) = match &mut self.allowance {
+    fn check(&self) -> Option<Stop> {
+        let (timer, began, cpu_before) = match &self.allowance {
             Allowance::Unlimited => return None,
-            Allowance::Inline => return (self.fuel > INLINE_FUEL).then_some(Stop::Slow),
+            Allowance::Inline { clock, began } => {
+                let is_late = clock.monotonic().saturating_sub(*began) > INLINE_TIME_MAX;
+                return (self.fuel > INLINE_FUEL || is_late).then_some(Stop::Slow);
+            }
             Allowance::Timed {
                 timer,
-                used,
-                checked_at,
-            } => (timer, used, checked_at),
+                began,
+                cpu_before,
+            } => (timer, *began, *cpu_before),
         };
         let now = timer.clock.monotonic();
-        *used += now.saturating_sub(*checked_at).min(GAP_MAX);
-        *checked_at = now;
-        let message = if *used > timer.cpu {
+        // Reading the CPU time is a system call, and it cannot exceed the elapsed time.
+        let is_spent = now.saturating_sub(began) > timer.cpu
+            && usage::thread_cpu().saturating_sub(cpu_before) > timer.cpu;
+        let message = if is_spent {
             format!(
                 "the SQL ran for more than {} ms; add an index or a LIMIT, or raise limits.cpu",
                 timer.cpu.as_millis()

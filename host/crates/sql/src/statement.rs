@@ -3,6 +3,7 @@
 use crate::connection::Session;
 use crate::lock;
 use crate::types::{Column, Error, Outcome, Statement, Value};
+use bookshop_sqlite::without_refusals;
 use rusqlite::fallible_iterator::FallibleIterator;
 use rusqlite::types::ValueRef;
 use rusqlite::{Batch, ffi};
@@ -56,7 +57,12 @@ impl<'a> Runner<'a> {
             self.script(text)?
         } else if text.len() <= CACHED_TEXT_BYTES_MAX {
             let mut prepared = self.explained(sqlite.prepare_cached(text))?;
-            self.execute(&mut prepared, statement)?
+            let outcome = self.execute(&mut prepared, statement);
+            // Only the authorizer keeps it off the calling thread, and a cached statement skips that.
+            if std::mem::take(&mut lock(self.session.guard).is_costly) {
+                prepared.discard();
+            }
+            outcome?
         } else {
             let mut prepared = self.explained(sqlite.prepare(text))?;
             self.execute(&mut prepared, statement)?
@@ -107,9 +113,14 @@ impl<'a> Runner<'a> {
         let mut rows = prepared.raw_query();
         while let Some(row) = self.explained(rows.next())? {
             if !statement.is_script {
-                let columns = 0..row.as_ref().column_count();
-                let values: Vec<_> = columns.map(|it| value(row.get_ref_unwrap(it))).collect();
-                self.account(values.iter().map(Value::bytes).sum())?;
+                let count = row.as_ref().column_count();
+                let mut values = Vec::with_capacity(count);
+                // Count each value, because a row of `zeroblob`s takes memory only as it is read.
+                for column in 0..count {
+                    let value = value(without_refusals(|| row.get_ref_unwrap(column)));
+                    self.account(value.bytes())?;
+                    values.push(value);
+                }
                 outcome.rows.push(values);
             }
         }

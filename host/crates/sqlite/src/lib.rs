@@ -16,11 +16,15 @@
 use rusqlite::{Connection, OpenFlags, ffi};
 use std::sync::{Arc, Mutex, OnceLock};
 
+mod changes;
 mod memory;
 mod vfs;
+mod watch;
 
-pub use memory::MemoryBudget;
+pub use changes::ForgottenChanges;
+pub use memory::{MemoryBudget, without_refusals};
 pub use vfs::{File, FileError};
+pub use watch::watch_allocations;
 
 /// Installs the allocator and the file system. A process that also opens ordinary connections must
 /// call this before it opens the first one.

@@ -1,6 +1,7 @@
 //! SQLite's allocator. SQLite's own heap limit covers the whole process, so one statement could
 //! starve all others. This one charges the connection that is running on the current thread.
 
+use crate::watch;
 use rusqlite::ffi;
 use std::alloc::{self, Layout};
 use std::cell::Cell;
@@ -35,6 +36,21 @@ impl MemoryBudget {
 
 thread_local! {
     pub(crate) static BUDGET: Cell<MemoryBudget> = const { Cell::new(MemoryBudget::UNLIMITED) };
+    static IS_LENIENT: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Runs `read`, whose allocations are charged but never refused. SQLite may allocate while it hands
+/// over a value, and rusqlite panics if that fails. The caller must bound how much it reads.
+pub fn without_refusals<T>(read: impl FnOnce() -> T) -> T {
+    /// Ends the scope even if `read` panics.
+    struct Exit(bool);
+    impl Drop for Exit {
+        fn drop(&mut self) {
+            IS_LENIENT.set(self.0);
+        }
+    }
+    let _exit = Exit(IS_LENIENT.replace(true));
+    read()
 }
 
 /// Replaces SQLite's allocator. Returns SQLite's result code.
@@ -50,22 +66,34 @@ pub(crate) fn install() -> c_int {
         pAppData: ptr::null_mut(),
     };
     // SAFETY: each option gets the argument type that it documents, and SQLite copies `methods`.
-    // SQLite refuses both calls once it is initialized.
+    // SQLite refuses these calls once it is initialized.
     unsafe {
         // The statistics would take a global lock for every allocation.
         ffi::sqlite3_config(ffi::SQLITE_CONFIG_MEMSTATUS, 0);
+        // Otherwise each temporary table starts with a block of 20 pages, which is too large for
+        // work on a serving thread.
+        ffi::sqlite3_config(
+            ffi::SQLITE_CONFIG_PAGECACHE,
+            ptr::null_mut::<c_void>(),
+            0,
+            0,
+        );
         ffi::sqlite3_config(ffi::SQLITE_CONFIG_MALLOC, &raw const methods)
     }
 }
 
 /// Charges for a block that changes from `before` to `after` bytes. Returns whether it may.
 fn charge(before: usize, after: usize) -> bool {
+    let is_certain = after <= before || IS_LENIENT.get();
+    if !is_certain && !watch::permits(before..after) {
+        return false;
+    }
     let mut budget = BUDGET.get();
     let used = budget
         .used_bytes
         .saturating_sub(before)
         .saturating_add(after);
-    let fits = after <= before || (used <= budget.bytes_max && after <= budget.block_bytes_max);
+    let fits = is_certain || (used <= budget.bytes_max && after <= budget.block_bytes_max);
     match fits {
         true => budget.used_bytes = used,
         false => budget.is_exhausted = true,

@@ -199,9 +199,16 @@ async fn only_the_host_changes_the_record_of_migrations() {
 
 #[tokio::test]
 async fn endless_work_stops_at_the_cpu_limit() {
-    let view = |it| format!("CREATE VIEW v{it} AS SELECT * FROM v{0} UNION ALL SELECT * FROM v{0};", it - 1);
+    let view = |it| {
+        format!(
+            "CREATE VIEW v{it} AS SELECT * FROM v{0} UNION ALL SELECT * FROM v{0};",
+            it - 1
+        )
+    };
     let views: String = (1..30).map(view).collect();
-    let schema = format!("{SCHEMA}; CREATE VIEW v0 AS SELECT 1; {views} CREATE VIRTUAL TABLE f USING fts5(x)");
+    let schema = format!(
+        "{SCHEMA}; CREATE VIEW v0 AS SELECT 1; {views} CREATE VIRTUAL TABLE f USING fts5(x)"
+    );
     let mut database = Database::new(&schema).await;
     database.limits.cpu = Duration::from_millis(5);
     for sql in [
@@ -226,14 +233,37 @@ async fn large_results_and_memory_bombs_stop_at_a_limit() {
     database.limits.memory_bytes = 32 << 20;
     let doubling = "(SELECT id + id + id + id AS id FROM ".repeat(20);
     for (sql, reason) in [
-        (format!("{ENDLESS} SELECT zeroblob(999) FROM n"), "the results take more"),
-        (format!("SELECT {}0", "zeroblob(8000000), ".repeat(1999)), "the results take more"),
-        (format!("{ENDLESS} SELECT zeroblob(99999) || i FROM n ORDER BY 1"), "limits.memory"),
-        (format!("SELECT id FROM {doubling} t {}", ")".repeat(20)), "limits.memory"),
-        (format!("{ENDLESS} SELECT group_concat(zeroblob(999) || i) FROM (SELECT i FROM n LIMIT 9999)"), "too big"),
+        (
+            format!("{ENDLESS} SELECT zeroblob(999) FROM n"),
+            "the results take more",
+        ),
+        (
+            format!("SELECT {}0 FROM t", "zeroblob(id * 4000000), ".repeat(1999)),
+            "the results take more",
+        ),
+        (
+            format!("{ENDLESS} SELECT zeroblob(99999) || i FROM n ORDER BY 1"),
+            "limits.memory",
+        ),
+        (
+            format!("SELECT id FROM {doubling} t {}", ")".repeat(20)),
+            "limits.memory",
+        ),
+        (
+            format!(
+                "{ENDLESS} SELECT group_concat(zeroblob(999) || i) FROM (SELECT i FROM n LIMIT 9999)"
+            ),
+            "too big",
+        ),
         ("SELECT randomblob(1e9)".into(), "too big"),
-        (format!("SELECT {}", repeated('a', 2_000_000_000)), "too big"),
-        (format!("SELECT replace({0}, 'a', {0})", repeated('a', 9999)), "too big"),
+        (
+            format!("SELECT {}", repeated('a', 2_000_000_000)),
+            "too big",
+        ),
+        (
+            format!("SELECT replace({0}, 'a', {0})", repeated('a', 9999)),
+            "too big",
+        ),
     ] {
         database.refuses(&sql, reason).await;
     }
@@ -248,11 +278,20 @@ async fn deep_and_long_statements_are_refused() {
     for (sql, reason) in [
         (format!("SELECT {}", nested("1 + ", "")), "too large"),
         (format!("SELECT {}", nested("(", ")")), "Recursion limit"),
-        (format!("SELECT {}", nested("1 UNION SELECT ", "")), "too many terms"),
+        (
+            format!("SELECT {}", nested("1 UNION SELECT ", "")),
+            "too many terms",
+        ),
         (format!("SELECT json('{}')", nested("[", "]")), "JSON"),
-        (format!("WITH c0 AS (SELECT 1) {chain} SELECT * FROM c1000"), "too deep"),
+        (
+            format!("WITH c0 AS (SELECT 1) {chain} SELECT * FROM c1000"),
+            "too deep",
+        ),
         (format!("SELECT '{}'", "a".repeat(1 << 20)), "SQLITE_TOOBIG"),
-        (format!("SELECT 'a' LIKE {}", repeated('%', 1001)), "too complex"),
+        (
+            format!("SELECT 'a' LIKE {}", repeated('%', 1001)),
+            "too complex",
+        ),
     ] {
         database.refuses(&sql, reason).await;
     }
@@ -269,20 +308,39 @@ async fn a_quadratic_function_refuses_long_arguments() {
     let sql = format!("SELECT replace({text}, {text}, '')");
     database.refuses(&sql, "of replace()").await;
     for name in ["json", "jsonb"] {
-        let object = format!("SELECT {name}_group_object(i || '', 0) o FROM (SELECT i FROM n LIMIT 20000)");
+        let object =
+            format!("SELECT {name}_group_object(i || '', 0) o FROM (SELECT i FROM n LIMIT 20000)");
         let sql = format!("{ENDLESS} SELECT {name}_patch('{{}}', o) FROM ({object})");
         database.refuses(&sql, "_patch()").await;
     }
     let large = repeated('a', 4_000_000);
-    let sql = format!("SELECT instr({large} || 'b', 'ab'), length(trim({large}, ' ,.')), length(json_patch('{{}}', json_object('k', {large})))");
+    let sql = format!(
+        "SELECT instr({large} || 'b', 'ab'), length(trim({large}, ' ,.')), length(json_patch('{{}}', json_object('k', {large})))"
+    );
     assert_eq!(database.run(&sql).await, "4000000,4000000,4000008");
+}
+
+#[tokio::test]
+async fn only_snippet_refuses_a_row_with_very_many_matches() {
+    let text = format!("{}b", "a ".repeat(8193));
+    let schema =
+        format!("{SCHEMA}; CREATE VIRTUAL TABLE f USING fts5(x); INSERT INTO f VALUES ('{text}')");
+    let mut database = Database::new(&schema).await;
+    let snippet = |word| format!("SELECT snippet(f, 0, '[', ']', '', 1) FROM f('{word}')");
+    database
+        .refuses(&snippet("a"), "more than 8192 matches")
+        .await;
+    assert_eq!(database.run(&snippet("b")).await, "[b]");
+    let ranked = "SELECT length(highlight(f, 0, '', '')) FROM f('a') ORDER BY rank";
+    assert_eq!(database.run(ranked).await, text.len().to_string());
 }
 
 #[tokio::test]
 async fn wrapped_functions_return_what_sqlite_returns() {
     const VALUES: &str = r#"WITH v(x) AS (VALUES (NULL), (''), (x''), (1), (1.5), ('1.5é1'), ('é'),
         (x'31c3'), (CAST(x'31ff0031' AS TEXT)), (zeroblob(2)))"#;
-    const OBJECTS: &str = r#"WITH v(x) AS (VALUES (NULL), (1), ('{"a":{"b":1}}'), (jsonb('{"a":null,"c":[]}')))"#;
+    const OBJECTS: &str =
+        r#"WITH v(x) AS (VALUES (NULL), (1), ('{"a":{"b":1}}'), (jsonb('{"a":null,"c":[]}')))"#;
     let mut database = Database::new(SCHEMA).await;
     let plain = rusqlite::Connection::open_in_memory().unwrap();
     for (values, call) in [
@@ -297,7 +355,8 @@ async fn wrapped_functions_return_what_sqlite_returns() {
         (OBJECTS, "jsonb_patch(a.x, b.x)"),
         (OBJECTS, "json_array(jsonb_patch(a.x, b.x))"),
     ] {
-        let sql = format!("{values} SELECT group_concat(typeof({call}) || hex({call})) FROM v a, v b");
+        let sql =
+            format!("{values} SELECT group_concat(typeof({call}) || hex({call})) FROM v a, v b");
         let expected: String = plain.query_row(&sql, [], |row| row.get(0)).unwrap();
         assert_eq!(database.run(&sql).await, expected, "{call}");
     }

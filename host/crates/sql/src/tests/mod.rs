@@ -6,8 +6,12 @@ use bookshop_os::Os;
 use bookshop_storage::state::{Base, View};
 use std::time::Duration;
 
+mod hostile;
+mod migrations;
+mod protocol;
 mod statements;
 mod transactions;
+mod transfer;
 
 /// An engine with a state to which it applies each request's writes.
 struct Database {

@@ -21,31 +21,56 @@ fn values() -> impl Strategy<Value = Vec<Value>> {
 
 fn request() -> impl Strategy<Value = Request> {
     let statement = (TEXT, values(), vec(TEXT, 0..3), any::<bool>());
-    let statement = statement.prop_map(|(text, parameters, names, is_script)| Statement { text, parameters, names, is_script });
+    let statement = statement.prop_map(|(text, parameters, names, is_script)| Statement {
+        text,
+        parameters,
+        names,
+        is_script,
+    });
     let parts = (0..8, any::<(u64, u64, bool)>(), vec(statement, 0..3));
     parts.prop_map(|(kind, (id, sequence, has_key), statements)| match kind {
         0 | 1 => Request::Run(statements),
         2 => Request::Turn { ticket: id },
-        3 => Request::Commit { id, sequence, has_key },
+        3 => Request::Commit {
+            id,
+            sequence,
+            has_key,
+        },
         4 => Request::Rollback { id },
         _ => {
             let mode = [Mode::Deferred, Mode::Immediate, Mode::ReadOnly][kind as usize - 5];
-            Request::Step { id, sequence, mode, statements }
+            Request::Step {
+                id,
+                sequence,
+                mode,
+                statements,
+            }
         }
     })
 }
 
 fn response() -> impl Strategy<Value = Response> {
-    let column = (TEXT, TEXT).prop_map(|(name, declared_type)| Column { name, declared_type });
+    let column = (TEXT, TEXT).prop_map(|(name, declared_type)| Column {
+        name,
+        declared_type,
+    });
     let outcome = (vec(column, 0..3), vec(values(), 0..3), any::<(u64, i64)>());
-    let outcome = outcome.prop_map(|(columns, rows, (affected, last_insert_id))| Outcome { columns, rows, affected, last_insert_id });
+    let outcome = outcome.prop_map(|(columns, rows, (affected, last_insert_id))| Outcome {
+        columns,
+        rows,
+        affected,
+        last_insert_id,
+    });
     let error = (0..7, TEXT, any::<(i32, bool)>());
     let error = error.prop_map(|(kind, message, (code, maybe_executed))| match kind {
         0 => Error::Refused { code, message },
         1 => Error::Busy(message),
         2 => Error::Aborted(message),
         3 => Error::LimitExceeded(message),
-        4 => Error::Unavailable { message, maybe_executed },
+        4 => Error::Unavailable {
+            message,
+            maybe_executed,
+        },
         5 => Error::Locked,
         _ => Error::NeedsWrite,
     });
