@@ -17,6 +17,7 @@ use bookshop_os::{Os, console, stream};
 use bookshop_types::slice::SLICES;
 use bytes::Bytes;
 use clap::Args;
+use data_encoding::{DecodeError, HEXLOWER};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -304,18 +305,7 @@ async fn write(
     console: &Console,
     os: &Os,
 ) -> Result<BackupSummary, Failure> {
-    let mut tries = 0;
-    // Until the first chunk arrives, it is safe to retry with a newer state.
-    let (kept, mut part) = loop {
-        match begin(service, arguments, os).await {
-            Ok(begun) => break begun,
-            Err(failure) if tries >= TRIES_MAX => return Err(failure),
-            Err(_) => {
-                tries += 1;
-                sleep(os.clock.as_ref(), TRY_PAUSE).await;
-            }
-        }
-    };
+    let (kept, mut part) = begin(service, None, &arguments.admin, os).await?;
     let section = Section {
         service: service.to_owned(),
         index: kept.index,
@@ -337,28 +327,41 @@ async fn write(
             said = bytes;
             console.say(&format!("{service}: {} MiB", bytes >> 20));
         }
-        part = chunk(service, &kept, after, arguments, os).await?;
+        part = chunk(service, &kept, after, &arguments.admin, os).await?;
     }
     let total = writer.total()?;
     Ok(BackupSummary { section, total })
 }
 
-async fn begin(
+/// Pins a service's current state, and returns its first chunk after the hex-encoded key `after`.
+pub(super) async fn begin(
     service: &str,
-    arguments: &Arguments,
+    after: Option<String>,
+    admin: &Admin,
     os: &Os,
 ) -> Result<(PinnedState, BackupChunk), Failure> {
     let path = format!("/v1/groups/{service}/backup");
-    let kept: PinnedState = arguments.admin.post(os, &path, &json!({}), WITHIN).await?;
-    let part = chunk(service, &kept, None, arguments, os).await?;
-    Ok((kept, part))
+    let attempt = async || {
+        let kept: PinnedState = admin.post(os, &path, &json!({}), WITHIN).await?;
+        let part = chunk(service, &kept, after.clone(), admin, os).await?;
+        Ok((kept, part))
+    };
+    // Until the first chunk arrives, it is safe to retry with a newer state.
+    for _ in 0..TRIES_MAX {
+        match attempt().await {
+            Ok(begun) => return Ok(begun),
+            Err(_) => sleep(os.clock.as_ref(), TRY_PAUSE).await,
+        }
+    }
+    attempt().await
 }
 
-async fn chunk(
+/// Returns the chunk of a pinned state that follows the hex-encoded key `after`.
+pub(super) async fn chunk(
     service: &str,
     kept: &PinnedState,
     after: Option<String>,
-    arguments: &Arguments,
+    admin: &Admin,
     os: &Os,
 ) -> Result<BackupChunk, Failure> {
     let path = format!("/v1/groups/{service}/chunk");
@@ -367,12 +370,14 @@ async fn chunk(
         index: kept.index,
         after,
     });
-    arguments.admin.post(os, &path, &asked, WITHIN).await
+    admin.post(os, &path, &asked, WITHIN).await
 }
 
-fn decode(part: &BackupChunk, service: &str) -> Result<Pairs, Failure> {
-    let pair = |(key, value): &(String, String)| -> Result<(Bytes, Bytes), hex::FromHexError> {
-        Ok((hex::decode(key)?.into(), hex::decode(value)?.into()))
+/// Returns the keys and values of a chunk.
+pub(super) fn decode(part: &BackupChunk, service: &str) -> Result<Pairs, Failure> {
+    let pair = |(key, value): &(String, String)| -> Result<(Bytes, Bytes), DecodeError> {
+        let bytes = |text: &String| HEXLOWER.decode(text.as_bytes()).map(Bytes::from);
+        Ok((bytes(key)?, bytes(value)?))
     };
     let pairs: Result<Pairs, _> = part.pairs.iter().map(pair).collect();
     pairs.map_err(|error| {

@@ -35,7 +35,10 @@ const GROUPS: &[(&str, &[&str])] = &[
         ],
     ),
     ("Observe", &["status", "top", "logs", "trace"]),
-    ("Data", &["store", "group", "backup", "restore", "storage"]),
+    (
+        "Data",
+        &["sql", "store", "group", "backup", "restore", "storage"],
+    ),
     ("Package", &["pack", "push", "pull", "inspect"]),
     ("Test", &["test", "chaos", "load", "vectors"]),
 ];

@@ -45,6 +45,7 @@ mod progress;
 mod restore;
 mod revisions;
 mod run;
+mod sql;
 mod status;
 mod storage;
 mod store;
@@ -79,7 +80,7 @@ struct Cli {
 enum Command {
     /// Run the built-in bookshop on three local hosts
     #[command(
-        after_help = "Needs no sources, compiler or network. The shop stores its data in ~/.local/share/bookshop-host, and the next demo resumes from it; delete that directory to start over.\n\nExamples:\n  bookshop-host demo\n  bookshop-host demo --port 18080 --data shop\n  bookshop-host demo --course lab1"
+        after_help = "The shop needs no sources, compiler or network. It stores its data in ~/.local/share/bookshop-host, and the next demo resumes from it; delete that directory to start over.\n\nExamples:\n  bookshop-host demo\n  bookshop-host demo --port 18080 --data shop\n  bookshop-host demo --course lab1\n  bookshop-host demo --example conduit"
     )]
     Demo(demo::Arguments),
     /// Create an application, or add a service to the current one, in one of several languages
@@ -225,6 +226,11 @@ enum Command {
     /// Read and change the keys of a store
     #[command(subcommand)]
     Store(store::Command),
+    /// Run SQL on a database, or check, export or load it
+    #[command(
+        after_help = "All statements of an argument or of standard input run in one transaction. On a terminal, the command starts a shell.\n--export writes one consistent snapshot while the database keeps serving. --load replaces the whole database atomically, and never changes its input. The exit code of --check is 1 if it finds anything.\n\nExamples:\n  bookshop-host sql books\n  bookshop-host sql books 'SELECT * FROM authors LIMIT 10' --json\n  bookshop-host sql books < corrections.sql\n  bookshop-host sql books --check\n  bookshop-host sql books --export books.db\n  bookshop-host sql books --load books.sql --replace"
+    )]
+    Sql(sql::Arguments),
     /// Back up replicated services to one file without downtime
     #[command(
         after_help = "Each service is saved as of a single log entry, and includes every write acknowledged before the command started.\nThe file has checksums for each part and for the whole. Store it away from the hosts.\nWith -, the backup goes to standard output and all messages to standard error; the exit code is 1 if the output is not read to the end.\nThe cluster file is included only if you list `control`, so save it too.\n\nExamples:\n  bookshop-host backup shop.backup\n  bookshop-host backup - | gzip > shop.backup.gz\n  bookshop-host backup orders.backup orders --json"
@@ -328,6 +334,7 @@ impl Cli {
             Command::Revisions(arguments) => revisions::run(&arguments, os).await,
             Command::Group(command) => group::run(command, os).await,
             Command::Store(command) => store::run(command, os).await,
+            Command::Sql(arguments) => sql::run(&arguments, os).await,
             Command::Backup(arguments) => backup::run(&arguments, os).await,
             Command::Restore(arguments) => restore::run(&arguments, os).await,
             Command::Chaos(command) => chaos::run(&command, os).await,

@@ -37,22 +37,28 @@ enum ColumnAlignment {
 /// Rows under a line of headings. Columns are as wide as their widest cell and two spaces apart.
 #[derive(Debug)]
 pub(super) struct Table {
-    headings: Vec<(&'static str, ColumnAlignment)>,
+    headings: Vec<(String, ColumnAlignment)>,
     rows: Vec<Vec<Cell>>,
 }
 
 impl Table {
     /// Creates an empty table. A heading that starts with `>` marks a right-aligned numeric column.
     pub(super) fn new(headings: &[&'static str]) -> Self {
-        let column = |heading: &&'static str| {
-            heading
-                .strip_prefix('>')
-                .map_or((*heading, ColumnAlignment::Left), |heading| {
-                    (heading, ColumnAlignment::Right)
-                })
+        let column = |&heading: &&'static str| match heading.strip_prefix('>') {
+            Some(heading) => (heading, true),
+            None => (heading, false),
+        };
+        Self::with_columns(headings.iter().map(column))
+    }
+
+    /// Creates an empty table from any headings, each with whether its column is numeric.
+    pub(super) fn with_columns<'a>(columns: impl Iterator<Item = (&'a str, bool)>) -> Self {
+        let column = |(heading, is_numeric): (&str, bool)| match is_numeric {
+            true => (heading.to_owned(), ColumnAlignment::Right),
+            false => (heading.to_owned(), ColumnAlignment::Left),
         };
         Self {
-            headings: headings.iter().map(column).collect(),
+            headings: columns.map(column).collect(),
             rows: Vec::new(),
         }
     }
@@ -73,7 +79,7 @@ impl Table {
         let headings: Vec<Cell> = self
             .headings
             .iter()
-            .map(|(text, _)| Cell::new(TextStyle::Dim, *text))
+            .map(|(text, _)| Cell::new(TextStyle::Dim, text))
             .collect();
         let rows = || std::iter::once(&headings).chain(&self.rows);
         let width = |column: usize| {

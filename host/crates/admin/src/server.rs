@@ -250,7 +250,7 @@ fn refusal(error: &AdminError) -> (StatusCode, Value) {
         AdminError::Invalid(_) => (StatusCode::BAD_REQUEST, "invalid"),
         AdminError::NotFound(_) => (StatusCode::NOT_FOUND, "not-found"),
         AdminError::Method { .. } => (StatusCode::METHOD_NOT_ALLOWED, "wrong-method"),
-        AdminError::Refused(_) => (StatusCode::CONFLICT, "refused"),
+        AdminError::Refused(_) | AdminError::Sql { .. } => (StatusCode::CONFLICT, "refused"),
         AdminError::Busy(_) => (StatusCode::SERVICE_UNAVAILABLE, "busy"),
         AdminError::ReadOnly { .. } | AdminError::Stranger { .. } => {
             (StatusCode::FORBIDDEN, "not-allowed")
@@ -259,6 +259,10 @@ fn refusal(error: &AdminError) -> (StatusCode, Value) {
     let mut said = json!({ "code": code, "message": chain(error) });
     if let AdminError::Stranger { token_file } = error {
         said["token_file"] = json!(token_file);
+    }
+    if let AdminError::Sql { code, .. } = error {
+        said["sqlite_code"] = json!(code);
+        said["sqlite_name"] = json!(bookshop_sql::Error::name(*code));
     }
     (status, json!({ "error": said }))
 }

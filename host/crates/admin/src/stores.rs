@@ -1,15 +1,12 @@
 //! `/v1/stores/NAME`: operator access to a store's keys. Any host serves these requests, using the
 //! same calls as services.
 
+use crate::operator::Operator;
 use crate::{Admin, AdminError};
-use bookshop_call::dispatch::Dispatch;
-use bookshop_call::envelope::Envelope;
-use bookshop_call::store::{Caller, Store, StoreError};
-use bookshop_config::HOST;
+use bookshop_call::store::{Store, StoreError};
 use bookshop_types::error_chain::chain;
 use data_encoding::BASE64;
 use serde::{Deserialize, Serialize};
-use std::sync::Arc;
 use std::time::Duration;
 
 /// Call timeout, long enough for several elections.
@@ -124,7 +121,7 @@ pub async fn list(
     name: &str,
     list: ListRequest,
 ) -> Result<ListResponse, AdminError> {
-    let mut operator = Operator(admin);
+    let mut operator = operator(admin);
     let mut store = open(&mut operator, name)?;
     let page = store.scan(&list.prefix, list.after, KEYS_MAX).await;
     let mut page = page.map_err(refused)?;
@@ -157,7 +154,7 @@ pub async fn list(
 /// # Errors
 /// See [`list`].
 pub async fn get(admin: &Admin, name: &str, wanted: GetRequest) -> Result<GetResponse, AdminError> {
-    let mut operator = Operator(admin);
+    let mut operator = operator(admin);
     let mut store = open(&mut operator, name)?;
     let values = store.get(std::slice::from_ref(&wanted.key)).await;
     let value = values.map_err(refused)?.pop().flatten();
@@ -176,7 +173,7 @@ pub async fn set(
     name: &str,
     entries: SetRequest,
 ) -> Result<WriteResponse, AdminError> {
-    let mut operator = Operator(admin);
+    let mut operator = operator(admin);
     let mut store = open(&mut operator, name)?;
     let keys = entries.entries.len() as u64;
     let pair = |entry: Entry| Ok((entry.key.clone(), entry.value()?));
@@ -195,32 +192,15 @@ pub async fn delete(
     name: &str,
     named: DeleteRequest,
 ) -> Result<WriteResponse, AdminError> {
-    let mut operator = Operator(admin);
+    let mut operator = operator(admin);
     let mut store = open(&mut operator, name)?;
     let keys = store.delete(named.keys).await.map_err(refused)?;
     Ok(WriteResponse { keys })
 }
 
-/// Makes store calls through this host on behalf of an operator.
-struct Operator<'a>(&'a Admin);
-
-impl Caller for Operator<'_> {
-    fn envelope(&mut self, _function: &str) -> Envelope {
-        let Admin { os, config, .. } = self.0;
-        let deadline = os.clock.monotonic().saturating_add(WITHIN);
-        let (entropy, hops_max) = (os.entropy.as_ref(), config.cluster.hops_max);
-        Envelope::enter(entropy, &HOST.into(), deadline, hops_max)
-    }
-
-    fn new_key(&self) -> Arc<str> {
-        let mut key = [0; 16];
-        self.0.os.entropy.fill(&mut key);
-        hex::encode(key).into()
-    }
-
-    fn dispatch(&self) -> Arc<dyn Dispatch> {
-        Arc::clone(&self.0.dispatch)
-    }
+fn operator(admin: &Admin) -> Operator<'_> {
+    let within = WITHIN;
+    Operator { admin, within }
 }
 
 /// Opens the named store.
@@ -228,29 +208,11 @@ impl Caller for Operator<'_> {
 /// # Errors
 /// [`AdminError::NotFound`]: the store is unknown. The message lists the existing stores.
 fn open<'a, 'b>(
-    operator: &'a mut Operator<'b>,
+    caller: &'a mut Operator<'b>,
     name: &str,
 ) -> Result<Store<'a, Operator<'b>>, AdminError> {
-    let admin = operator.0;
-    let slot = admin.services.find(name);
-    match slot.filter(|slot| slot.service.config.store.is_some()) {
-        Some(slot) => Ok(Store {
-            id: slot.service.id,
-            caller: operator,
-        }),
-        None => {
-            let stores = admin.config.services.iter().filter(|it| it.store.is_some());
-            let names: Vec<&str> = stores.map(|store| store.name.as_str()).collect();
-            Err(AdminError::NotFound(match names.is_empty() {
-                true => "the cluster has no store; add a [store.NAME] section to the cluster file"
-                    .into(),
-                false => format!(
-                    "there is no store {name}; stores of this cluster: {}",
-                    names.join(", ")
-                ),
-            }))
-        }
-    }
+    let id = caller.find("store", name, |service| service.store.is_some())?;
+    Ok(Store { id, caller })
 }
 
 fn refused(error: StoreError) -> AdminError {

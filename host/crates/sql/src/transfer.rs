@@ -76,16 +76,24 @@ impl Upload {
         let stored = stored.map_err(|error| Error::unavailable(&error))?;
         let numbers = stored.and_then(|it| Vec::<u64>::decode(str::from_utf8(&it).ok()?));
         Ok(match numbers.as_deref() {
-            Some(&[id, received, expected]) => Some(Self { id, received, expected }),
+            Some(&[id, received, expected]) => Some(Self {
+                id,
+                received,
+                expected,
+            }),
             _ => None,
         })
     }
 
     /// Returns the record of the load `id`, if it still owns the area.
     fn resume(snapshot: &Snapshot, id: u64) -> Result<Self, Error> {
-        Self::read(snapshot)?.filter(|it| it.id == id).ok_or_else(|| {
-            Error::Aborted("another load of this database has started, and has cancelled this one".into())
-        })
+        Self::read(snapshot)?
+            .filter(|it| it.id == id)
+            .ok_or_else(|| {
+                Error::Aborted(
+                    "another load of this database has started, and has cancelled this one".into(),
+                )
+            })
     }
 
     fn write(&self, snapshot: &Snapshot) -> Write {
@@ -115,17 +123,32 @@ impl Engine {
         let snapshot = &context.snapshot;
         let (deleted, writes) = match step {
             Load::Begin { id } => match clear(snapshot).await? {
-                (0, _) => (0, vec![Upload { id, received: 0, expected: 0 }.write(snapshot)]),
+                (0, _) => (
+                    0,
+                    vec![
+                        Upload {
+                            id,
+                            received: 0,
+                            expected: 0,
+                        }
+                        .write(snapshot),
+                    ],
+                ),
                 cleared => cleared,
             },
             Load::Pages { id, first, bytes } => (0, store(snapshot, id, first, bytes)?),
-            Load::Finish { id, replace } => (0, self.switch(context, id, replace, migrations).await?),
+            Load::Finish { id, replace } => {
+                (0, self.switch(context, id, replace, migrations).await?)
+            }
             Load::Discard { id } => match Upload::read(snapshot)? {
                 Some(other) if other.id != id => (0, Vec::new()),
                 _ => clear(snapshot).await?,
             },
         };
-        let outcomes = vec![Outcome { affected: deleted, ..Outcome::default() }];
+        let outcomes = vec![Outcome {
+            affected: deleted,
+            ..Outcome::default()
+        }];
         Ok(Done { outcomes, writes })
     }
 
@@ -136,16 +159,28 @@ impl Engine {
         replace: bool,
         migrations: Vec<Migration>,
     ) -> Result<Vec<Write>, Error> {
-        let Upload { received, expected, .. } = Upload::resume(&context.snapshot, id)?;
-        let pages = u32::try_from(received).ok().filter(|_| received == expected && received > 0);
-        let pages = pages.ok_or_else(|| misuse(format!("only {received} of {expected} pages were uploaded")))?;
+        let Upload {
+            received, expected, ..
+        } = Upload::resume(&context.snapshot, id)?;
+        let pages = u32::try_from(received)
+            .ok()
+            .filter(|_| received == expected && received > 0);
+        let pages = pages
+            .ok_or_else(|| misuse(format!("only {received} of {expected} pages were uploaded")))?;
         if !replace && self.has_schema(&context).await? {
-            return Err(Error::Aborted("the database is not empty; use --replace to overwrite it".into()));
+            return Err(Error::Aborted(
+                "the database is not empty; use --replace to overwrite it".into(),
+            ));
         }
         // The new stamp aborts open transactions and invalidates every cache.
         let stamp = context.os.entropy.next();
         let area = inactive_area(&context.snapshot);
-        let header = Header { stamp, schema_stamp: stamp, pages, area };
+        let header = Header {
+            stamp,
+            schema_stamp: stamp,
+            pages,
+            area,
+        };
         context.snapshot.header = header;
         // A schema beyond the host's limits would make every statement fail.
         self.has_schema(&context).await?;
@@ -173,7 +208,12 @@ fn inactive_area(snapshot: &Snapshot) -> u8 {
 }
 
 /// Returns the writes that store the next pages of a load.
-fn store(snapshot: &Snapshot, id: u64, first: u64, mut bytes: Vec<u8>) -> Result<Vec<Write>, Error> {
+fn store(
+    snapshot: &Snapshot,
+    id: u64,
+    first: u64,
+    mut bytes: Vec<u8>,
+) -> Result<Vec<Write>, Error> {
     let mut upload = Upload::resume(snapshot, id)?;
     let (pages, rest) = bytes.as_chunks_mut::<PAGE_BYTES>();
     if first != upload.received + 1 || !rest.is_empty() || pages.len() > PAGES_MAX {
@@ -186,15 +226,22 @@ fn store(snapshot: &Snapshot, id: u64, first: u64, mut bytes: Vec<u8>) -> Result
     for page in pages {
         if upload.received == 0 {
             if !page.starts_with(FILE_START) {
-                return Err(misuse("expected a SQLite file with 1 KiB pages that is not in WAL mode".into()));
+                return Err(misuse(
+                    "expected a SQLite file with 1 KiB pages that is not in WAL mode".into(),
+                ));
             }
-            let count = page[PAGE_COUNT_OFFSET..].first_chunk().expect("a page is longer");
+            let count = page[PAGE_COUNT_OFFSET..]
+                .first_chunk()
+                .expect("a page is longer");
             upload.expected = u32::from_be_bytes(*count).into();
             set_counters(page, 0, 0);
         }
         upload.received += 1;
-        let number = u32::try_from(upload.received).ok().filter(|_| upload.received <= upload.expected);
-        let number = number.ok_or_else(|| misuse(format!("the file has only {} pages", upload.expected)))?;
+        let number = u32::try_from(upload.received)
+            .ok()
+            .filter(|_| upload.received <= upload.expected);
+        let number =
+            number.ok_or_else(|| misuse(format!("the file has only {} pages", upload.expected)))?;
         let key = snapshot.page_key(inactive_area(snapshot), number);
         writes.push((key.into(), Some(Bytes::copy_from_slice(page))));
     }
@@ -210,7 +257,9 @@ async fn clear(snapshot: &Snapshot) -> Result<(u64, Vec<Write>), Error> {
         let pages = view.scan(&low, Some(&high), false).take(DELETIONS_MAX);
         pages.map(|page| page.map(|(key, _)| (key, None))).collect()
     };
-    let scanned = task::blocking(scan).await.map_err(|error| Error::unavailable(&error))?;
+    let scanned = task::blocking(scan)
+        .await
+        .map_err(|error| Error::unavailable(&error))?;
     let mut writes = scanned.map_err(|error| Error::unavailable(&error))?;
     let deleted = writes.len() as u64;
     writes.push((Upload::key(snapshot), None));

@@ -55,7 +55,8 @@ fn finish(id: u64) -> Load {
 
 #[tokio::test]
 async fn a_load_is_invisible_until_it_finishes_and_leaves_no_other_keys() {
-    let mut database = Database::new("CREATE TABLE t(a); CREATE TABLE big AS SELECT zeroblob(5000000)").await;
+    let mut database =
+        Database::new("CREATE TABLE t(a); CREATE TABLE big AS SELECT zeroblob(5000000)").await;
     for (id, script, before, after) in [(1, OLD, "", "old"), (2, NEW, "old", "new")] {
         database.upload(id, &file(script).await).await;
         assert_eq!(database.run("SELECT * FROM t").await, before);
@@ -76,7 +77,15 @@ async fn a_superseded_load_cannot_affect_its_successor() {
     assert_eq!(database.load(pages(1, 1, &abandoned)).await, "aborted");
     assert_eq!(database.load(finish(1)).await, "aborted");
     database.repeat(Load::Discard { id: 1 }).await;
-    assert_eq!(database.load(Load::Finish { id: 2, replace: false }).await, "");
+    assert_eq!(
+        database
+            .load(Load::Finish {
+                id: 2,
+                replace: false
+            })
+            .await,
+        ""
+    );
     assert_eq!(database.run("SELECT * FROM t").await, "new");
     assert_eq!(database.keys(), 3);
 }
@@ -86,7 +95,15 @@ async fn a_write_during_the_upload_is_not_overwritten_without_replace() {
     let mut database = Database::new("").await;
     database.upload(1, &file(NEW).await).await;
     database.run("CREATE TABLE t AS SELECT 'old'").await;
-    assert_eq!(database.load(Load::Finish { id: 1, replace: false }).await, "aborted");
+    assert_eq!(
+        database
+            .load(Load::Finish {
+                id: 1,
+                replace: false
+            })
+            .await,
+        "aborted"
+    );
     assert_eq!(database.run("SELECT * FROM t").await, "old");
 }
 
@@ -94,7 +111,12 @@ async fn a_write_during_the_upload_is_not_overwritten_without_replace() {
 async fn an_open_transaction_cannot_commit_into_the_loaded_file() {
     let mut database = Database::new(OLD).await;
     database.upload(1, &file(NEW).await).await;
-    assert_eq!(database.step((7, 0), Mode::Immediate, "UPDATE t SET a = 'lost'").await, "");
+    assert_eq!(
+        database
+            .step((7, 0), Mode::Immediate, "UPDATE t SET a = 'lost'")
+            .await,
+        ""
+    );
     assert_eq!(database.load(finish(1)).await, "");
     assert_eq!(database.commit((7, 1)).await, "aborted");
     assert_eq!(database.run("SELECT * FROM t").await, "new");
@@ -108,7 +130,10 @@ async fn only_a_whole_file_in_order_is_accepted() {
         (finish(1), "only 0 of 0 pages"),
         (pages(1, 1, &[0; PAGE_BYTES]), "expected a SQLite file"),
         (pages(1, 1, &file[1..]), "whole pages"),
-        (pages(1, 1, &vec![0; (PAGES_MAX + 1) * PAGE_BYTES]), "up to 512"),
+        (
+            pages(1, 1, &vec![0; (PAGES_MAX + 1) * PAGE_BYTES]),
+            "up to 512",
+        ),
         (pages(1, 2, &file), "starting with page 1"),
         (pages(1, 1, &file.repeat(2)), "only 2 pages"),
     ] {
@@ -125,8 +150,14 @@ async fn only_a_whole_file_in_order_is_accepted() {
 async fn migrations_and_the_switch_succeed_or_fail_together() {
     let mut database = Database::new(OLD).await;
     database.upload(1, &file(NEW).await).await;
-    for (text, expected) in [("DROP TABLE missing", "old"), ("UPDATE t SET a = a || 'er'", "newer")] {
-        let migration = Migration { name: "0001.sql".into(), text: text.into() };
+    for (text, expected) in [
+        ("DROP TABLE missing", "old"),
+        ("UPDATE t SET a = a || 'er'", "newer"),
+    ] {
+        let migration = Migration {
+            name: "0001.sql".into(),
+            text: text.into(),
+        };
         let result = database.load_with(finish(1), vec![migration]).await;
         assert_eq!(result.is_ok(), expected == "newer");
         assert_eq!(database.run("SELECT * FROM t").await, expected);
