@@ -10,7 +10,7 @@ import { visitAt } from "./shop.js";
 
 const url = process.env.CONSOLE_URL ?? "http://127.0.0.1:9101";
 const api = process.env.API ?? "127.0.0.1:7201";
-const program = process.env.PROGRAM ?? "bookshop-host";
+export const program = process.env.PROGRAM ?? "bookshop-host";
 
 /** Long enough for a host restart, an election or a rollout on a busy machine. */
 export const SOON = { timeout: 60_000 };

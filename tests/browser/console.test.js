@@ -6,7 +6,7 @@ import { DESKTOP, add, assertFits, buy, picture, result, visit } from "./shop.js
 
 const LAPTOP = { viewport: { width: 1440, height: 900 } };
 const PHONE = { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile: true, deviceScaleFactor: 2 };
-const VIEWS = { Cluster: "Services", Replicas: "Leader history", Orders: "Depth", Traces: "Latest", Changes: "Revisions", Logs: "Log lines, newest last", Faults: "Links" };
+const VIEWS = { Cluster: "Services", Replicas: "Leader history", Orders: "Depth", Traces: "Latest", Changes: "Revisions", Logs: "Log lines, newest last", Faults: "Links", SQL: "Slow statements" };
 
 async function order() {
   await visit(DESKTOP, async (page) => {

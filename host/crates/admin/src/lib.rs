@@ -44,17 +44,20 @@ mod connection_limit;
 pub mod console;
 pub mod control;
 pub mod data;
+pub mod databases;
 pub mod groups;
 mod health;
 mod lifecycle;
 pub mod logs;
 mod metrics;
+mod operator;
 pub mod parent;
 mod restart;
 pub mod restart_request;
 mod rollback;
 mod routes;
 pub mod server;
+mod slow_statements;
 pub mod status;
 pub mod stores;
 pub mod traces;
@@ -163,6 +166,14 @@ pub enum AdminError {
     /// The request conflicts with the current state: 409.
     #[error("{0}")]
     Refused(String),
+    /// SQLite refused a statement: 409.
+    #[error("{message}")]
+    Sql {
+        /// SQLite's extended result code.
+        code: i32,
+        /// SQLite's message, which may quote a parameter.
+        message: String,
+    },
     /// A concurrency limit has been reached: 503.
     #[error("{0}")]
     Busy(String),

@@ -44,6 +44,7 @@ const ROUTES: &[Route] = routes! {
     GET  "/v1/logs"                                 Read    Json(logs);
     GET  "/v1/traces"                               Read    Json(traces);
     GET  "/v1/traces/{trace}"                       Read    Json(trace);
+    GET  "/v1/slow-statements"                      Read    Json(slow_statements);
     GET  "/v1/console"                              Read    Json(console_report);
     GET  "/v1/console/events"                       Read    Raw(console_events);
     POST "/v1/console/queue/redrive"                Change  Json(queue_redrive);
@@ -75,6 +76,10 @@ const ROUTES: &[Route] = routes! {
     POST "/v1/stores/{store}/get"                   Operate Json(store_get);
     POST "/v1/stores/{store}/set"                   Change  Json(store_set);
     POST "/v1/stores/{store}/delete"                Change  Json(store_delete);
+    POST "/v1/databases/{database}/query"           Operate Json(database_query);
+    POST "/v1/databases/{database}/execute"         Change  Json(database_execute);
+    POST "/v1/databases/{database}/upload"          Operate Json(database_upload);
+    POST "/v1/databases/{database}/load"            Change  Json(database_load);
     GET  "/v1/chaos"                                Read    Json(chaos_faults);
     POST "/v1/chaos"                                Change  Json(chaos_inject);
     POST "/v1/chaos/heal"                           Change  Json(chaos_heal);
@@ -180,8 +185,12 @@ impl Route {
         if let Err(error) = &result
             && self.is_change()
         {
-            let line = format!("{line}: refused: {}", chain(error));
-            admin.log.info(None, &line);
+            let reason = match error {
+                // Read-only clients can read the log, and the message may quote a parameter.
+                AdminError::Sql { code, .. } => bookshop_sql::Error::name(*code).to_owned(),
+                error => chain(error),
+            };
+            admin.log.info(None, &format!("{line}: refused: {reason}"));
         }
         Ok(Reply::Text(JSON, result?.to_string()))
     }

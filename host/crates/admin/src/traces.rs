@@ -201,7 +201,7 @@ fn path(id: &str, traces: &[TraceId]) -> String {
 }
 
 /// Queries all peers. Returns their responses and the names of those that did not respond.
-async fn ask<T: serde::de::DeserializeOwned + Send + 'static>(
+pub(crate) async fn ask<T: serde::de::DeserializeOwned + Send + 'static>(
     admin: &Admin,
     path: &str,
 ) -> (Vec<T>, Vec<String>) {

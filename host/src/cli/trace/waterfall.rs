@@ -12,6 +12,8 @@ use std::collections::BTreeSet;
 
 /// Width of a bar that spans its whole part, in characters.
 const WIDTH: u64 = 40;
+/// Longer names, which only SQL statements have, would push the bars off the screen.
+const NAME_CHARACTERS_MAX: usize = 64;
 
 /// Renders the waterfall.
 pub(super) fn lines(way: &CallTree, style: Style) -> Vec<String> {
@@ -80,7 +82,11 @@ fn table(part: &[Call], start: u64, end: u64) -> Table {
             0 => format!("{} → ", call.caller),
             _ => String::new(),
         };
-        let name = format!("{indent}{who}{} {}", call.service, call.function);
+        let mut function = call.function.to_string();
+        if let Some((end, _)) = function.char_indices().nth(NAME_CHARACTERS_MAX) {
+            function.replace_range(end.., "…");
+        }
+        let name = format!("{indent}{who}{} {function}", call.service);
         let waited = match call.waited_us {
             0..100 => String::new(),
             waited => output::microseconds(waited),

@@ -110,8 +110,10 @@ pub(super) fn show(
             "cpu_percent": seen.cpu_percent, "memory_bytes": seen.memory_bytes, "calls_per_s": window.lately(is_here).calls_per_s,
         })
     });
+    let databases = admin.config.services.iter().filter(|it| it.is_database());
     json!({
         "cluster": admin.config.cluster.name.as_str(),
+        "databases": databases.map(|it| it.name.as_str()).collect::<Vec<_>>(),
         "here": admin.host.as_str(),
         "now_ms": now_ms,
         "hosts": hosts.collect::<Vec<_>>(),

@@ -28,7 +28,7 @@ macro_rules! files {
 
 const FILES: &[File] = files! {
     "address.js" "calls.js" "changes.js" "chart.js" "cluster.js" "commands.js" "dialog.js" "elements.js" "faults.js" "format.js" "icon.svg" "logs.js" "main.js" "orders.js"
-    "parts.js" "replicas.js" "shell.js" "spacetime.js" "status.js" "stream.js" "style.css" "traces.js" "types.js" "waiting.js" "waterfall.js" "way.js"
+    "parts.js" "replicas.js" "shell.js" "spacetime.js" "sql.js" "status.js" "stream.js" "style.css" "tables.js" "traces.js" "types.js" "waiting.js" "waterfall.js" "way.js"
 };
 
 impl File {

@@ -8,13 +8,13 @@ use crate::groups::changes::MembershipOperation;
 use crate::lifecycle::Change;
 use crate::parent::HostRequest;
 use crate::{
-    Admin, AdminError, MessageResponse, chaos, console, control, data, groups, lifecycle, logs,
-    metrics, restart, rollback, status, stores, traces,
+    Admin, AdminError, MessageResponse, chaos, console, control, data, databases, groups,
+    lifecycle, logs, metrics, restart, rollback, slow_statements, status, stores, traces,
 };
 use bookshop_telemetry::exposition;
 use serde_json::{Value, json};
 
-/// Body size limit for store values. A value can be 1 MB, and JSON needs up to six characters per
+/// Body size limit for store values and SQL. A value can be 1 MB, and JSON needs up to six characters per
 /// byte.
 const VALUES_BYTES_MAX: usize = 8 << 20;
 
@@ -55,6 +55,11 @@ pub(super) async fn trace(call: Call<'_>) -> Outcome {
         true => traces::own(call.admin, call.name, &call.query),
         false => Ok(json!(traces::call_tree(call.admin, call.name).await?)),
     }
+}
+
+pub(super) async fn slow_statements(call: Call<'_>) -> Outcome {
+    let report = slow_statements::list(call.admin, call.is_local).await;
+    Ok(json!(report))
 }
 
 pub(super) async fn console_report(call: Call<'_>) -> Outcome {
@@ -221,6 +226,30 @@ pub(super) async fn store_set(call: Call<'_>) -> Outcome {
 pub(super) async fn store_delete(call: Call<'_>) -> Outcome {
     let request = call.body.json().await?;
     Ok(json!(stores::delete(call.admin, call.name, request).await?))
+}
+
+pub(super) async fn database_query(call: Call<'_>) -> Outcome {
+    let request = call.body.json_within(VALUES_BYTES_MAX).await?;
+    let response = databases::query(call.admin, call.name, request).await?;
+    Ok(json!(response))
+}
+
+pub(super) async fn database_execute(call: Call<'_>) -> Outcome {
+    let request = call.body.json_within(VALUES_BYTES_MAX).await?;
+    let response = databases::execute(call.admin, call.name, request).await?;
+    Ok(json!(response))
+}
+
+pub(super) async fn database_upload(call: Call<'_>) -> Outcome {
+    let request = call.body.json().await?;
+    let response = databases::upload(call.admin, call.name, request).await?;
+    Ok(json!(response))
+}
+
+pub(super) async fn database_load(call: Call<'_>) -> Outcome {
+    let request = call.body.json().await?;
+    let response = databases::load(call.admin, call.name, request).await?;
+    Ok(json!(response))
 }
 
 pub(super) async fn chaos_faults(call: Call<'_>) -> Outcome {

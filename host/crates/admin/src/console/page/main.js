@@ -9,14 +9,15 @@ import * as faults from "./faults.js";
 import * as logs from "./logs.js";
 import * as orders from "./orders.js";
 import * as replicas from "./replicas.js";
+import * as sql from "./sql.js";
 import * as traces from "./traces.js";
 import { waiting } from "./waiting.js";
 import { byId, morphChildren } from "./elements.js";
-import { side, strip, viewsOf } from "./shell.js";
+import { VIEWS, side, strip, viewsOf } from "./shell.js";
 import { problems } from "./status.js";
 import { open } from "./stream.js";
 
-const SHOWS = { cluster, replicas, orders, traces, changes, logs, faults };
+const SHOWS = { cluster, replicas, orders, traces, changes, logs, faults, sql };
 /** How long the result of a successful command stays on screen. */
 const NOTICE_MS = 8000;
 
@@ -32,7 +33,7 @@ function draw() {
   const views = viewsOf(latest);
   const view = SHOWS[at.view] ? at.view : "cluster";
   const isThere = latest.connection === "live" || latest.connection === "lost";
-  document.title = `${view[0].toUpperCase()}${view.slice(1)} – ${latest.cluster}`;
+  document.title = `${VIEWS[view]} – ${latest.cluster}`;
   morphChildren(byId("side"), side(latest, view, views));
   morphChildren(byId("strip"), strip(latest, isPaused));
   const log = byId("main").querySelector("[data-follow]");

@@ -14,12 +14,14 @@ const ICONS = {
   changes: "M4.5 2v12M11.5 6v1.5a2.5 2.5 0 0 1-2.5 2.5H4.5M11.5 2.2a1.9 1.9 0 1 1-.01 0",
   logs: "M2.5 3.5h11M2.5 6.5h7M2.5 9.5h11M2.5 12.5h5",
   faults: "M9 1.5 3.5 9H8l-1 5.5L12.5 7H8z",
+  sql: "M3 4a5 2 0 0 0 10 0A5 2 0 0 0 3 4v8a5 2 0 0 0 10 0V4M3 8a5 2 0 0 0 10 0",
 };
 
-const VIEWS = Object.entries({ cluster: "Cluster", replicas: "Replicas", orders: "Orders", traces: "Traces", changes: "Changes", logs: "Logs", faults: "Faults" });
+/** The title of each view. */
+export const VIEWS = { cluster: "Cluster", replicas: "Replicas", orders: "Orders", traces: "Traces", changes: "Changes", logs: "Logs", faults: "Faults", sql: "SQL" };
 
 /** The views in order, which also determines their shortcut keys. Orders is hidden if there is no queue. */
-export const viewsOf = ({ queue }) => VIEWS.filter(([name]) => name !== "orders" || queue !== null);
+export const viewsOf = ({ queue }) => Object.entries(VIEWS).filter(([name]) => name !== "orders" || queue !== null);
 
 /** The content of the navigation. */
 export function side(state, view, views) {

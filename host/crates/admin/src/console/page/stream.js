@@ -20,7 +20,7 @@ const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 /** @returns {import("./types.js").State} */
 const first = () => ({
   connection: "loading", refusal: null, now: Date.now(), heard_ms: 0, cluster: "Console", here: "", faults: false,
-  hosts: [], links: [], problems: [], services: [], calls: [], groups: [], elections: [], queue: null, changes: null, happenings: [], log: [],
+  hosts: [], links: [], problems: [], services: [], databases: [], calls: [], groups: [], elections: [], queue: null, changes: null, happenings: [], log: [],
 });
 
 /** How each event changes the state. */
@@ -49,22 +49,24 @@ export function open(hear, answered) {
     const token = sessionStorage.getItem(TOKEN);
     return token ? { authorization: `Bearer ${token}` } : {};
   };
+  const post = (path, body) => fetch(path, { method: "POST", headers: { ...headers(), "content-type": "application/json" }, body: JSON.stringify(body) });
 
   /** @type {Map<string, import("./types.js").Answer & {asked_ms: number, isAsked: boolean}>} */
   const answers = new Map();
 
   /** @type {import("./types.js").Read} */
-  function read(path, fresh_ms) {
-    const known = answers.get(path) ?? { asked_ms: -Infinity, isAsked: false };
+  function read(path, fresh_ms, body) {
+    const key = JSON.stringify([path, body]);
+    const known = answers.get(key) ?? { asked_ms: -Infinity, isAsked: false };
     // Reinsert the entry, so that the least recently used one is evicted first.
-    answers.delete(path);
-    answers.set(path, known);
+    answers.delete(key);
+    answers.set(key, known);
     if (answers.size > ANSWERS_MAX) {
       answers.delete(answers.keys().next().value);
     }
     if (!known.isAsked && performance.now() - known.asked_ms > fresh_ms) {
       Object.assign(known, { isAsked: true, asked_ms: performance.now() });
-      ask(path).then((answer) => {
+      ask(path, body).then((answer) => {
         Object.assign(known, answer, { isAsked: false });
         answered();
       });
@@ -73,11 +75,11 @@ export function open(hear, answered) {
   }
 
   /** @returns {Promise<import("./types.js").Answer>} */
-  async function ask(path) {
+  async function ask(path, body) {
     try {
-      const response = await fetch(path, { headers: headers() });
+      const response = await (body ? post(path, body) : fetch(path, { headers: headers() }));
       const value = await response.json();
-      return response.ok ? { value, error: undefined } : { error: value.error.message };
+      return response.ok ? { value, error: undefined, code: undefined } : { error: value.error.message, code: value.error.code };
     } catch {
       // Leave `value` untouched: stale data is better than no data.
       return { error: "The host did not respond." };
@@ -133,7 +135,7 @@ export function open(hear, answered) {
     async send(command, details) {
       const [path, body] = COMMANDS[command](details, state);
       try {
-        const response = await fetch(path, { method: "POST", headers: { ...headers(), "content-type": "application/json" }, body: JSON.stringify(body) });
+        const response = await post(path, body);
         const answer = await response.json();
         return { isDone: response.ok, text: response.ok ? (answer.message ?? `Revision ${answer.revision} is active`) : answer.error.message };
       } catch {

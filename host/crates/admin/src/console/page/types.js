@@ -15,6 +15,7 @@
  * @property {Link[]} links
  * @property {Problem[]} problems
  * @property {Service[]} services
+ * @property {string[]} databases
  * @property {Call[]} calls
  * @property {Group[]} groups
  * @property {Election[]} elections The latest election of each service.
@@ -121,9 +122,18 @@
  * @property {string} service
  * @property {string} text
  *
- * @typedef {{value?: any, error?: string}} Answer The last successful response, and the error of the latest request.
+ * @typedef {{value?: any, error?: string, code?: string}} Answer The last successful response, and the error of the latest request.
  *
- * @typedef {(path: string, fresh_ms: number) => Answer} Read Returns the cached response, and refetches it if it is older than `fresh_ms`.
+ * @typedef {(path: string, fresh_ms: number, body?: object) => Answer} Read Returns the cached response, and refetches it if it is older than `fresh_ms`. A request with a body is a POST.
+ *
+ * @typedef {object} SlowStatement The slow runs of one SQL statement of one service.
+ * @property {string} service
+ * @property {string[]} hosts
+ * @property {string} sql
+ * @property {number} count
+ * @property {number} longest_us
+ * @property {number} last_us
+ * @property {number} last_at_ms
  *
  * @typedef {object} Step One call in a trace.
  * @property {string} trace

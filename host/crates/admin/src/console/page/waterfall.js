@@ -52,7 +52,7 @@ function step(call, start_us, length, isChosen, href) {
     svg("rect", { class: `took ${kind}`, x: at(Math.min(from, length * 0.996)), width: at(Math.max(call.took_us, length / 250)), y: 7, height: 10, rx: 2 }),
     call.waited_us * 250 > length && svg("rect", { class: "waited", x: at(from), width: at(call.waited_us), y: 7, height: 10, rx: 2 }),
   );
-  const name = html("span", { class: `name depth-${Math.min(call.depth, 6)}` }, html("b", {}, call.function), html("span", { class: "quiet" }, call.service));
+  const name = html("span", { class: `name depth-${Math.min(call.depth, 6)}` }, html("b", { title: call.function }, call.function), html("span", { class: "quiet" }, call.service));
   const failed = call.error && html("span", { class: "unseen" }, `, ${call.error}`);
   return html("li", { "data-key": call.span, class: kind }, html("a", { href, "aria-current": isChosen ? "true" : undefined }, name, html("span", { class: "host-name" }, call.host), bars, html("span", { class: "number" }, span(call.took_us), failed)));
 }

@@ -68,7 +68,7 @@ function details(call) {
     call.attempts > 0 && ["Sent to host", call.attempts === 1 ? "once" : `${call.attempts} times`], ["Outcome", outcome],
   ].filter(Boolean);
   const rows = facts.flatMap(([name, value]) => [html("dt", {}, name), html("dd", {}, value)]);
-  return card(call.function, {}, html("dl", { class: "facts" }, ...rows), html("p", {}, html("a", { href: to("logs", undefined, { service: call.service }) }, `Logs of ${call.service}`)));
+  return card(call.function, { kind: "call" }, html("dl", { class: "facts" }, ...rows), html("p", {}, html("a", { href: to("logs", undefined, { service: call.service }) }, `Logs of ${call.service}`)));
 }
 
 /** Draws the space-time diagram. Causality needs only the start of each call and the messages between hosts. */
