@@ -8,11 +8,13 @@ mod decode;
 mod json;
 pub mod message;
 mod replica;
+mod sql;
 mod text;
 
 pub use decode::{check_bytes, decode};
 pub use json::{TYPES, json};
 pub use replica::replica;
+pub use sql::sql_protocol;
 pub use text::{
     component_header, config, embedded_files, password_hash, postgres_address, store_file,
 };

@@ -6,6 +6,8 @@ mod values;
 
 use bookshop_replica::message;
 use bookshop_replica::wit::{Entry, EntryKind, Members, Message, MessageKind, Snapshot};
+use bookshop_sql::protocol::Encoded;
+use bookshop_sql::{Mode, Outcome, Request, Response, Statement, Value};
 use bookshop_values::payload::values_bytes;
 use fuzz::message::{TYPE_BYTES, of_input};
 use random::Random;
@@ -133,6 +135,38 @@ fn whatever_another_replica_says_it_is_refused_or_read() {
         read += u64::from(fuzz::replica(&bytes));
     });
     println!("replica: {read} valid messages");
+    assert!(read > 0);
+}
+
+#[test]
+fn a_mutated_sql_request_or_response_is_refused_or_read() {
+    let values = vec![
+        Value::Null,
+        Value::Integer(-1),
+        Value::Real(f64::NAN),
+        Value::Text("é".into()),
+        Value::Blob(vec![0, 255]),
+    ];
+    let request = Request::Step {
+        id: u64::MAX,
+        sequence: 1,
+        mode: Mode::Deferred,
+        statements: vec![Statement::new("SELECT ?", values.clone())],
+    };
+    let outcome = Outcome {
+        rows: vec![values; 2],
+        ..Outcome::default()
+    };
+    let valid = [request.encode(), Response::Ok(vec![outcome]).encode()];
+    let mut read = 0_u64;
+    run("sql protocol", 200_000, |random| {
+        let mut bytes = random.pick(&valid).as_bytes().to_vec();
+        for _ in 0..=random.below(3) {
+            random.mutate(&mut bytes);
+        }
+        read += u64::from(fuzz::sql_protocol(&bytes));
+    });
+    println!("sql protocol: {read} valid messages");
     assert!(read > 0);
 }
 
