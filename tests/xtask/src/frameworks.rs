@@ -1,5 +1,5 @@
-//! `cargo xtask test frameworks`: creates, builds and runs applications in every language. The
-//! tests are in `tests/frameworks`.
+//! Runs the Python tests that start hosts: those in `tests/frameworks`, which create, build and run
+//! applications in every language, and those in `tests/sqllogictest`.
 
 use crate::command::{Stream, program, watch};
 use crate::totals::Totals;
@@ -7,17 +7,17 @@ use crate::workspace::{PROGRAM, Workspace};
 use anyhow::Result;
 use std::path::Path;
 
-/// Runs the tests and returns their totals. The binary must already be built.
+/// Runs the tests in `directory` and returns their totals. The binary must already be built.
 ///
 /// # Errors
 /// Python 3 is missing.
-pub fn run(root: &Path) -> Result<Totals> {
+pub fn run(root: &Path, directory: &str) -> Result<Totals> {
     let binary = Workspace::read(root)?
         .target()
         .join("release")
         .join(PROGRAM);
     let arguments = ["-m", "unittest", "--verbose"];
-    let mut tests = program(&root.join("tests/frameworks"), "python3", &arguments);
+    let mut tests = program(&root.join(directory), "python3", &arguments);
     tests
         .env("BOOKSHOP_PROGRAM", binary)
         .env("BOOKSHOP_TEST_ALL", "1");

@@ -128,6 +128,7 @@ pub fn run(root: &Path, extent: Extent, names: &[&str]) -> Result<bool> {
         }
         if extent == Extent::All {
             finished.push(here(Step::Frameworks));
+            finished.push(here(Step::SqlLogicTest));
             // This step compiles the binary two more times, and needs root.
             finished.push(here(Step::Deploy));
         }

@@ -46,6 +46,8 @@ pub enum Step {
     Simulation,
     /// Applications that `new` creates, in every language and framework.
     Frameworks,
+    /// sqllogictest files on three replicas.
+    SqlLogicTest,
     /// The packages under systemd and in containers, and an upgrade from the last release.
     Deploy,
 }
@@ -53,7 +55,7 @@ pub enum Step {
 /// Environment variable that makes tests run every case instead of a sample.
 const ALL_VARIABLE: &str = "BOOKSHOP_TEST_ALL";
 
-const ALL: [Step; 16] = [
+const ALL: [Step; 17] = [
     Step::Format,
     Step::Tidy,
     Step::Guests,
@@ -69,6 +71,7 @@ const ALL: [Step; 16] = [
     Step::Released,
     Step::Simulation,
     Step::Frameworks,
+    Step::SqlLogicTest,
     Step::Deploy,
 ];
 
@@ -83,6 +86,7 @@ impl Step {
             Self::Lints => "lints",
             Self::Scripts => "scripts",
             Self::Frameworks => "frameworks",
+            Self::SqlLogicTest => "sqllogictest",
             Self::Deploy => "deploy",
             Self::Build => "build",
             Self::Units => "units",
@@ -115,6 +119,7 @@ impl Step {
                 | Self::Metrics
                 | Self::Released
                 | Self::Frameworks
+                | Self::SqlLogicTest
                 | Self::Deploy
         )
     }
@@ -171,7 +176,8 @@ impl Step {
             Self::Components => tests(root, &profile, &COMPONENTS, &rest, 1, extent),
             Self::Scripts => check(scripts::run(root)?),
             Self::Deploy => check(deploy::run(root)?),
-            Self::Frameworks => frameworks::run(root),
+            Self::Frameworks => frameworks::run(root, "tests/frameworks"),
+            Self::SqlLogicTest => frameworks::run(root, "tests/sqllogictest"),
             Self::Page => browser::run(root),
             Self::Metrics => check(metrics::run(root)?),
             Self::Released => released::run(root),
