@@ -14,6 +14,7 @@ use serde::Serialize;
 use std::path::PathBuf;
 
 mod copies;
+mod databases;
 pub(crate) mod local_edits;
 mod proposal;
 mod removal;
@@ -169,8 +170,12 @@ pub(crate) async fn settle(
     if let Some(before) = &before {
         removal::wait(before, config, os).await;
     }
-    let grown = before.map_or_else(Vec::new, |before| copies::grown(&before, config));
-    copies::wait(grown, until, config, admin, os).await
+    let grown = before.as_ref().map(|before| copies::grown(before, config));
+    copies::wait(grown.unwrap_or_default(), until, config, admin, os).await?;
+    match &before {
+        Some(before) => databases::wait_for_new(before, config, admin, os).await,
+        None => Ok(()),
+    }
 }
 
 /// Formats the changes for display.

@@ -329,6 +329,8 @@ fn service(slot: &Slot, now: Duration) -> ServiceStatus {
                 "daemon"
             } else if slot.service.config.http.is_some() {
                 "http"
+            } else if slot.service.config.is_database() {
+                "database"
             } else {
                 "service"
             },
@@ -337,11 +339,8 @@ fn service(slot: &Slot, now: Duration) -> ServiceStatus {
     };
     let reason = match &*state {
         State::Failed { reason } => Some(reason.clone()),
-        State::Elsewhere
-        | State::Starting
-        | State::Running(_)
-        | State::Stopped
-        | State::Stopping => None,
+        State::Running(version) => version.migration_failure.load_full().as_deref().cloned(),
+        State::Elsewhere | State::Starting | State::Stopped | State::Stopping => None,
     };
     let recent = slot.service.figures.recent(now);
     let latest = slot.service.figures.latest(now);

@@ -68,8 +68,10 @@ impl Migrator {
                 let Some(version) = slot.running() else {
                     continue;
                 };
-                if slot.former().is_some() && has_form(slot, version.form) {
+                let has_failed = version.migration_failure.load().is_some();
+                if (has_failed || slot.former().is_some()) && has_form(slot, version.form) {
                     slot.set_former(None);
+                    version.migration_failure.store(None);
                 }
                 for (partition, group) in slot.groups.iter().enumerate() {
                     let at = hands_over_at

@@ -46,7 +46,7 @@ impl Settings {
         let place = placement
             .as_ref()
             .map_or_else(String::new, |it| format!("{it}\n"));
-        for name in imports {
+        for name in imports.iter().filter(|name| !is_sql(name)) {
             let line = setting_line(name, is_http).or_else(|| grant_line(name));
             let Some(line) = line else { continue };
             match key(line) {

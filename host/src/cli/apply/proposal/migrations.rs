@@ -4,9 +4,10 @@
 //! run against the old schema until the database's leader restarts, and no host would try the
 //! migrations on a copy. Each database therefore gets its own revision first, which is a hot swap.
 
-use super::{Proposal, WITHIN};
+use super::Proposal;
 use crate::cli::admin::Admin;
 use crate::cli::apply::Waiting;
+use crate::cli::apply::databases::applied;
 use crate::cli::failure::Failure;
 use crate::cli::pack::text::table;
 use bookshop_config::{Config, ServiceConfig, builtin};
@@ -17,7 +18,6 @@ use bookshop_os::{Os, console};
 use bookshop_runtime::digest;
 use bookshop_runtime::files::embedded::EmbeddedFiles;
 use bytes::Bytes;
-use serde_json::json;
 use std::collections::BTreeSet;
 use toml_edit::{DocumentMut, Item};
 
@@ -153,19 +153,6 @@ impl Proposal {
         }
         Ok(stages)
     }
-}
-
-/// Returns the names of the migrations that `database` has applied. Returns none if the database
-/// is new, has never had migrations, or does not respond. Later steps report the last case.
-async fn applied(database: &str, admin: &Admin, os: &Os) -> Vec<String> {
-    let query = json!({ "statements": [{ "sql": "SELECT name FROM _bookshop_migrations" }] });
-    let path = format!("/v1/databases/{database}/query");
-    let response = admin.post(os, &path, &query, WITHIN).await;
-    let mut response: serde_json::Value = response.unwrap_or_default();
-    let rows = response.pointer_mut("/results/0/rows").map(std::mem::take);
-    let rows: Vec<[String; 1]> =
-        serde_json::from_value(rows.unwrap_or_default()).unwrap_or_default();
-    rows.into_iter().flatten().collect()
 }
 
 /// Adds or replaces the component of a service.

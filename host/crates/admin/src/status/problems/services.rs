@@ -81,9 +81,12 @@ fn on_host(service: &ServiceStatus, host: &str, runs: bool) -> Vec<Problem> {
         add(
             "service-down",
             format!("it is not running on {host}: {reason}"),
-            format!(
-                "fix the cause and run `bookshop-host swap {name}` or `apply`; loading is retried automatically"
-            ),
+            match service.kind.as_str() {
+                "database" => "correct its migrations and run `bookshop-host apply`".to_owned(),
+                _ => format!(
+                    "fix the cause and run `bookshop-host swap {name}` or `apply`; loading is retried automatically"
+                ),
+            },
         );
     }
     if runs && service.state == "stopped" {
