@@ -6,4 +6,5 @@ pub mod files;
 mod keyvalue;
 mod passwords;
 mod postgres;
+mod sql;
 mod stores;

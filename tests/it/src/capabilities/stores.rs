@@ -61,7 +61,7 @@ async fn done(at: SocketAddr, verb: &str, key: &str, body: &[u8]) -> String {
 }
 
 /// Waits until these hosts agree on a store's leader, and returns it.
-async fn leader(hosts: &Hosts, store: &str, among: &[&'static str]) -> &'static str {
+pub async fn leader(hosts: &Hosts, store: &str, among: &[&'static str]) -> &'static str {
     until(&format!("{store} has a leader"), async || {
         let mut leaders = BTreeSet::new();
         for host in among {
