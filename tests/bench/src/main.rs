@@ -4,8 +4,8 @@ use bench::report::Report;
 use bench::scale::Scale;
 use bench::{
     Outcome, calls, checkout, child, executions, hello, hop, languages, memory, noise, partitions,
-    paths, remote, replicas, replicas_failover, sockets, spread, start, state, sustained, swap,
-    traces, upgrade,
+    paths, remote, replicas, replicas_failover, sockets, spread, sql, start, state, sustained,
+    swap, traces, upgrade,
 };
 use bookshop_types::error_chain::chain;
 use clap::{Parser, ValueEnum};
@@ -34,6 +34,9 @@ struct Arguments {
     /// Use even shorter runs, as the tests do.
     #[arg(long, conflicts_with = "quick")]
     glance: bool,
+    /// Also measure the memory of hosts with a database of 1 GiB in `sql`.
+    #[arg(long)]
+    gib: bool,
     /// Number of leaders that `failover` kills, and that it partitions.
     #[arg(long)]
     kills: Option<usize>,
@@ -75,6 +78,8 @@ enum Name {
     Replicas,
     /// Cost of partitions, and of doubling them while a large state takes writes (P1, P2).
     Partitions,
+    /// Replicated SQL, compared with dqlite and plain SQLite.
+    Sql,
     /// Write stall when the leader is killed or partitioned (R5).
     Failover,
     /// Unnecessary elections (R6).
@@ -146,7 +151,7 @@ fn run(arguments: &Arguments, report: &mut Report) -> Outcome {
     noise::measure("before", report)?;
     let mut failed = Vec::new();
     for name in names {
-        if let Err(error) = one(*name, &scale, report) {
+        if let Err(error) = one(*name, arguments, &scale, report) {
             // Continue: the other benchmarks may work, and some take minutes.
             let name = name.to_possible_value();
             let name = name.as_ref().map_or("", |name| name.get_name());
@@ -162,7 +167,7 @@ fn run(arguments: &Arguments, report: &mut Report) -> Outcome {
     }
 }
 
-fn one(name: Name, scale: &Scale, report: &mut Report) -> Outcome {
+fn one(name: Name, arguments: &Arguments, scale: &Scale, report: &mut Report) -> Outcome {
     match name {
         Name::Hop => hop::measure(scale, report),
         Name::Calls => calls::measure(scale, report),
@@ -174,6 +179,10 @@ fn one(name: Name, scale: &Scale, report: &mut Report) -> Outcome {
         Name::State => state::measure(scale, report),
         Name::Replicas => replicas::measure(scale, report),
         Name::Partitions => partitions::measure(scale, report),
+        Name::Sql if arguments.gib => {
+            sql::measure(scale, report).and_then(|()| sql::memory(scale, report))
+        }
+        Name::Sql => sql::measure(scale, report),
         Name::Failover => replicas_failover::failover(scale, report),
         Name::Elections => replicas_failover::elections(scale, report),
         Name::Spread => spread::measure(scale, report),

@@ -94,6 +94,15 @@ impl Memory {
     }
 }
 
+/// Returns the most resident memory that a process has had, in MiB.
+///
+/// # Errors
+/// The process does not exist.
+pub fn peak_mib(pid: u32) -> Outcome<f64> {
+    let status = std::fs::read_to_string(format!("/proc/{pid}/status"))?;
+    Ok(kib(&status, "VmHWM:").ok_or("/proc/PID/status has no VmHWM")? / 1024.0)
+}
+
 fn kib(text: &str, key: &str) -> Option<f64> {
     let line = text.lines().find_map(|line| line.strip_prefix(key))?;
     line.trim().trim_end_matches("kB").trim().parse().ok()

@@ -84,15 +84,30 @@ impl Hosts {
     /// # Errors
     /// The hosts do not start.
     pub fn start(program: &Path, file: &ClusterFile) -> Outcome<Self> {
+        let groups = SERVICES.map(|(name, _)| [name.to_owned(), format!("{name}-pooled")]);
+        Self::start_groups(
+            program,
+            file,
+            groups.as_flattened().iter().map(String::as_str),
+        )
+    }
+
+    /// Like [`start`](Self::start), for a file with other groups.
+    ///
+    /// # Errors
+    /// The hosts do not start.
+    pub fn start_groups<'a>(
+        program: &Path,
+        file: &ClusterFile,
+        groups: impl Iterator<Item = &'a str>,
+    ) -> Outcome<Self> {
         paths::forget(&HOSTS)?;
         let mut cluster = Cluster::start(program, file)?;
         cluster.until_running(PATIENCE)?;
         let client = ShopClient::new()?;
         let hosts = Self { cluster, client };
-        for (name, _) in SERVICES {
-            for suffix in ["", "-pooled"] {
-                hosts.settled(&format!("{name}{suffix}"))?;
-            }
+        for group in groups {
+            hosts.settled(group)?;
         }
         Ok(hosts)
     }

@@ -97,13 +97,13 @@ fn program(variable: &str, name: &str) -> Outcome<(PathBuf, String)> {
 }
 
 /// Server processes that are killed, and whose data is deleted, on drop.
-struct Servers {
-    folder: PathBuf,
-    running: Vec<Option<Owned>>,
+pub(crate) struct Servers {
+    pub folder: PathBuf,
+    pub running: Vec<Option<Owned>>,
 }
 
 impl Servers {
-    fn new() -> Outcome<Self> {
+    pub fn new() -> Outcome<Self> {
         let folder = peers_folder()?;
         if folder.exists() {
             std::fs::remove_dir_all(&folder)?;
@@ -115,7 +115,7 @@ impl Servers {
         })
     }
 
-    fn spawn(command: &mut Command) -> Outcome<Owned> {
+    pub fn spawn(command: &mut Command) -> Outcome<Owned> {
         command
             .stdin(Stdio::null())
             .stdout(Stdio::null())
@@ -123,11 +123,11 @@ impl Servers {
         Owned::spawn(command)
     }
 
-    fn pids(&self) -> Vec<u32> {
+    pub fn pids(&self) -> Vec<u32> {
         self.running.iter().flatten().map(Owned::pid).collect()
     }
 
-    fn until_listening(&mut self, addresses: &[SocketAddr]) -> Outcome {
+    pub fn until_listening(&mut self, addresses: &[SocketAddr]) -> Outcome {
         for (server, address) in self.running.iter_mut().zip(addresses) {
             if let Some(server) = server {
                 server.until_listening(*address, PATIENCE)?;

@@ -252,7 +252,7 @@ fn options(idempotency_key: Option<String>) -> CallOptions {
 }
 
 /// Returns a function's `ok` value, or fails on an error result.
-fn good(answer: &[Val]) -> Outcome<Option<&Val>> {
+pub(crate) fn good(answer: &[Val]) -> Outcome<Option<&Val>> {
     match answer {
         [Val::Result(Ok(value))] => Ok(value.as_deref()),
         other => Err(format!("the call returned an error: {other:?}").into()),

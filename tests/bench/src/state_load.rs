@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 /// Maximum number of connections. Using several involves more than one host thread.
-const CONNECTIONS: usize = 4;
+pub const CONNECTIONS: usize = 4;
 
 /// The parameters of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -26,7 +26,8 @@ pub struct Variant {
 
 /// A measured run.
 pub struct Load {
-    rate: f64,
+    /// Operations per second.
+    pub rate: f64,
     latencies: Latencies,
     cpu_ms: f64,
     syncs: f64,
@@ -64,26 +65,47 @@ pub async fn run(
     warm_up: Duration,
     time: Duration,
 ) -> Outcome<Load> {
-    /// Continues across runs, because a reused number would be a known order or key.
-    static NEXT: AtomicU64 = AtomicU64::new(0);
     let mut connections = Vec::new();
     for _ in 0..CONNECTIONS.min(variant.clients) {
         connections.push(Arc::new(Services::connect(api, variant.is_pooled).await?));
     }
+    let operations = connections
+        .into_iter()
+        .cycle()
+        .take(variant.clients)
+        .map(|services| {
+            move |number| {
+                let services = Arc::clone(&services);
+                async move { services.run(variant.work, number).await }
+            }
+        });
+    closed_loop(operations.collect(), hosts, warm_up, time).await
+}
+
+/// Like [`run`], with one client for each of `operations`. Each call gets a unique number.
+///
+/// # Errors
+/// An operation fails.
+pub async fn closed_loop<Running: Future<Output = Outcome> + Send>(
+    operations: Vec<impl Fn(u64) -> Running + Clone + Send + 'static>,
+    hosts: &[u32],
+    warm_up: Duration,
+    time: Duration,
+) -> Outcome<Load> {
+    /// Continues across runs, because a reused number would be a known order or key.
+    static NEXT: AtomicU64 = AtomicU64::new(0);
     let run = async |time| -> Outcome<Samples> {
         let end = Instant::now() + time;
-        let clients: Vec<_> = connections
+        let clients: Vec<_> = operations
             .iter()
-            .cycle()
-            .take(variant.clients)
-            .map(Arc::clone)
-            .map(|services| {
+            .cloned()
+            .map(|operation| {
                 tokio::spawn(async move {
                     let mut latencies = Vec::new();
                     while Instant::now() < end {
                         let number = NEXT.fetch_add(1, Ordering::Relaxed);
                         let started = Instant::now();
-                        services.run(variant.work, number).await?;
+                        operation(number).await?;
                         latencies.push(microseconds(started.elapsed()));
                     }
                     Outcome::Ok(latencies)

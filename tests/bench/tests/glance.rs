@@ -15,7 +15,7 @@ fn measurements_work() {
     let data = data.with_file_name("bench-glance-data");
     std::fs::create_dir_all(&data).expect("the directory can be created");
     let mut bench = Command::new(env!("CARGO_BIN_EXE_bench"))
-        .args(["all", "--glance"])
+        .args(["all", "--glance", "--gib"])
         .env(paths::DATA, &data)
         .env_remove("RUST_BACKTRACE")
         // The tables would bury the cause of a failure.
