@@ -18,7 +18,7 @@ pub fn run(guests: &Guests, options: &Options) -> Result<bool> {
     let mut failed = 0;
     for kind in Kind::TURNS
         .into_iter()
-        .chain([Kind::Upgrade])
+        .chain([Kind::Upgrade, Kind::Bank])
         .filter(|kind| options.workload.is_none_or(|only| only == *kind))
     {
         let plan = Plan {

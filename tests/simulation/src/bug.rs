@@ -65,6 +65,7 @@ impl Bug {
             Self::Host(AnyMutant::Group(mutant)) if mutant.needs_partitions() => {
                 Some(Kind::Partitions)
             }
+            Self::Host(AnyMutant::Sql(_)) => Some(Kind::Bank),
             Self::Host(mutant) => mutant.needs_upgrades().then_some(Kind::Upgrade),
             Self::Coordinator(mutant) => Some(Kind::Mistaken(mutant)),
         }

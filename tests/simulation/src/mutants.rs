@@ -98,6 +98,8 @@ pub fn run(guests: &Guests, options: &Options) -> Result<bool> {
     if options.workload == Some(Kind::Flow) {
         // Only the bugs that this workload covers.
         mutants.retain(|bug| matches!(bug, Bug::Coordinator(_)));
+    } else if options.workload == Some(Kind::Bank) {
+        mutants.retain(|bug| bug.kind() == Some(Kind::Bank));
     }
     let mut missed = 0;
     for mutant in &mutants {

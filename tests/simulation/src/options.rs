@@ -2,7 +2,7 @@
 
 use crate::bug::Bug;
 use crate::workloads::Kind;
-use bookshop_simulator::{Faults, HOSTS_MAX, Plan};
+use bookshop_simulator::{AnyMutant, Faults, HOSTS_MAX, Plan};
 use clap::Parser;
 use std::ops::Range;
 use std::path::PathBuf;
@@ -114,6 +114,7 @@ impl Options {
     pub fn kind(&self, seed: u64) -> Kind {
         let of_bug = match self.mutant {
             Some(Bug::Coordinator(mutant)) => Some(Kind::Mistaken(mutant)),
+            Some(Bug::Host(AnyMutant::Sql(_))) => Some(Kind::Bank),
             Some(Bug::Host(_)) | None => None,
         };
         let of_seed = || Kind::of_seed(seed);

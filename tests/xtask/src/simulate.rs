@@ -25,16 +25,18 @@ const PACKAGE: &str = "simulation";
 
 /// The runs of `cargo xtask test`: enough to find common failures in a few minutes. A quarter of
 /// the seeds use one host.
-const USUAL: [&[&str]; 4] = [
+const USUAL: [&[&str]; 5] = [
     &["--seeds", "0..150"],
     &["--seeds", "0..30", "--workload", "partitions"],
+    &["--seeds", "12..24", "--workload", "bank"],
     &["--every-action"],
     &["--mutants", "--recorded"],
 ];
 const QUICK: [&[&str]; 1] = [&["--seeds", "0..60"]];
-const ALL: [&[&str]; 4] = [
+const ALL: [&[&str]; 5] = [
     &["--seeds", "0..5000"],
     &["--seeds", "0..1000", "--workload", "partitions"],
+    &["--seeds", "0..1000", "--workload", "bank"],
     &["--every-action"],
     &["--mutants"],
 ];

@@ -38,6 +38,7 @@ impl World<'_> {
         // Either only the process dies, or the machine loses power.
         let is_power = self.random.chance(600);
         let state = &mut self.hosts[host];
+        state.forget_sql();
         state.node = None;
         state.life += 1;
         state.paused_until = state.paused_until.min(self.timeline.now());

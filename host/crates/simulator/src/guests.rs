@@ -4,7 +4,7 @@
 use bookshop_call::call_error::CallError;
 use bookshop_call::dispatch::{Address, CallFuture, Dispatch, Invocation, ServiceId};
 use bookshop_call::signature::Signature;
-use bookshop_config::{Config, ServiceConfig};
+use bookshop_config::{Config, InstanceMode, ServiceConfig};
 use bookshop_control::code::{self, CodeError};
 use bookshop_groups::consensus::Engines;
 use bookshop_os::Os;
@@ -221,11 +221,14 @@ impl Guests {
         let log = Log::silent("simulated", Arc::clone(&os.clock));
         let slot = |(index, guest): (u32, &Guest)| {
             let name: Arc<str> = guest.config.name.as_str().into();
+            let mut config = guest.config.clone();
+            // All simulations share one pool, which idle instances would exhaust.
+            config.instance = InstanceMode::PerCall;
             let service = Arc::new(Service {
                 id: ServiceId(index),
                 log: ServiceLog::new(log.clone(), Arc::clone(&name), u32::MAX),
                 name,
-                config: guest.config.clone(),
+                config,
                 secrets: Secrets::default(),
                 is_typed: false,
                 files: Files::default(),

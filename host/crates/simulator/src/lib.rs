@@ -17,6 +17,7 @@ mod calls;
 mod clients;
 mod clocks;
 mod crashes;
+mod databases;
 mod engine;
 mod events;
 mod faults;
@@ -46,6 +47,8 @@ mod workload;
 mod world;
 
 pub use bookshop_os::fake::random::Random;
+pub use bookshop_runtime::imports::sql::client::Transaction;
+pub use databases::{SqlCaller, SqlClient};
 pub use guests::{Guests, GuestsError};
 pub use host::HOSTS_MAX;
 pub use plan::{AnyMutant, Faults, HostMutant, Plan, Report, Violation};

@@ -276,7 +276,7 @@ impl Node {
             sessions: Bounds::of(replicated),
             mutant: match plan.mutant {
                 Some(AnyMutant::Group(mutant)) => Some(mutant),
-                Some(AnyMutant::Log(_) | AnyMutant::Host(_)) | None => None,
+                Some(AnyMutant::Log(_) | AnyMutant::Host(_) | AnyMutant::Sql(_)) | None => None,
             },
         };
         let start = identity.start.index;

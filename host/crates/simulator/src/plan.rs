@@ -89,6 +89,8 @@ pub enum AnyMutant {
     Log(bookshop_storage::wal::Mutant),
     /// In the host code that drives both.
     Host(HostMutant),
+    /// In the SQL engine.
+    Sql(bookshop_sql::mutant::Mutant),
 }
 
 /// A deliberate bug in the code that drives the groups and the log.
@@ -178,6 +180,7 @@ impl AnyMutant {
                     .map(Self::Log),
             )
             .chain(HostMutant::ALL.map(Self::Host))
+            .chain(bookshop_sql::mutant::Mutant::ALL.map(Self::Sql))
             .collect()
     }
 
@@ -194,6 +197,7 @@ impl AnyMutant {
             Self::Group(mutant) => mutant.name(),
             Self::Log(mutant) => mutant.name(),
             Self::Host(mutant) => mutant.name(),
+            Self::Sql(mutant) => mutant.name(),
         }
     }
 
@@ -201,7 +205,7 @@ impl AnyMutant {
     #[must_use]
     pub fn needs_upgrades(self) -> bool {
         match self {
-            Self::Group(_) | Self::Log(_) => false,
+            Self::Group(_) | Self::Log(_) | Self::Sql(_) => false,
             Self::Host(mutant) => matches!(
                 mutant,
                 HostMutant::FormIgnored
@@ -217,6 +221,7 @@ impl AnyMutant {
     pub fn needs_hosts(self) -> bool {
         match self {
             Self::Group(mutant) => mutant.needs_replicas(),
+            Self::Sql(mutant) => mutant.needs_replicas(),
             // With no followers to retain entries for, each checkpoint covers a quiet group's whole
             // log.
             Self::Log(bookshop_storage::wal::Mutant::HoldSegments) => true,

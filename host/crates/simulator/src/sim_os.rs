@@ -2,7 +2,6 @@
 //! sockets.
 
 use bookshop_os::entropy::Entropy;
-use bookshop_os::fake::SimClock;
 use bookshop_os::fake::random::Random;
 use bookshop_os::network::{ConnectFuture, Network, ResolveFuture, TcpListener};
 use bookshop_os::{Clock, Os, disk};
@@ -55,7 +54,11 @@ impl Network for NoNetwork {
 
 /// Builds the [`Os`] of a simulated host, whose log and state are on `blocks`.
 #[must_use]
-pub(crate) fn os(clock: &Arc<SimClock>, seed: u64, blocks: Arc<dyn bookshop_os::BlockDisk>) -> Os {
+pub(crate) fn os(
+    clock: &Arc<impl Clock + 'static>,
+    seed: u64,
+    blocks: Arc<dyn bookshop_os::BlockDisk>,
+) -> Os {
     Os {
         clock: Arc::clone(clock) as Arc<dyn Clock>,
         // Whole files are read only before a simulation starts.

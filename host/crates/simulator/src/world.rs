@@ -153,6 +153,7 @@ impl<'a> World<'a> {
             if self.plan.faults.full && kinds.chance(COPIES_ON_WRITE) {
                 self.hosts[host].disk.copy_on_write();
             }
+            self.hosts[host].mutate_sql(self.plan.mutant);
             self.soon_on(host, 2_000, HostEvent::Start);
             self.soon_on(host, 300_000, HostEvent::Checkpoint);
         }
@@ -234,7 +235,9 @@ impl<'a> World<'a> {
         let wall_ms = walls.min().unwrap_or(0);
         let is_done = |history: &History| {
             let timer = history.timers.first();
-            history.messages.is_empty() && !history.has_chunks() && timer.is_none_or(|(due_ms, _)| *due_ms > wall_ms)
+            history.messages.is_empty()
+                && !history.has_chunks()
+                && timer.is_none_or(|(due_ms, _)| *due_ms > wall_ms)
         };
         self.histories.iter().all(|(group, (_, history))| {
             let mut replicas = self.hosts.iter().map(|host| host.replica(*group));
@@ -258,6 +261,7 @@ impl<'a> World<'a> {
         }
         // Check again after recovering from the disks.
         for host in 0..self.hosts.len() {
+            self.hosts[host].forget_sql();
             self.hosts[host].node = None;
             self.hosts[host].life += 1;
             self.hosts[host].disk.crash();

@@ -119,6 +119,11 @@ impl Engine {
                 sequence,
                 has_key,
             } => self.commit(context, (id, sequence), has_key).await,
+            // The host passes an operator's steps to `load` instead.
+            Request::Load(_) => Err(Error::refused(
+                rusqlite::ffi::SQLITE_AUTH,
+                "only an operator can load a database",
+            )),
             Request::Rollback { id } => {
                 self.rollback(id);
                 Ok(Done::default())
@@ -129,6 +134,7 @@ impl Engine {
     async fn run(&self, context: Context, statements: Vec<Statement>) -> Result<Done, Error> {
         let access = match context.limits.writes_bytes {
             None => Access::Read,
+            Some(_) if self.has(Mutant::IgnoreLock) => Access::Write,
             Some(_) if self.transactions.is_locked(&context) => Access::Read,
             Some(_) if context.limits.stores_results => Access::WriteAndStore,
             Some(_) => Access::Write,
@@ -228,7 +234,7 @@ impl Engine {
         let found = idle.iter().rposition(fits).map(|at| idle.remove(at));
         drop(idle);
         let connection = found.unwrap_or_else(Connection::new);
-        lock(&connection.pager).show(context.snapshot.clone(), self.has(Mutant::TrustCache));
+        lock(&connection.pager).show(context.snapshot.clone(), self.mutant.get().copied());
         connection
     }
 
@@ -239,6 +245,13 @@ impl Engine {
             let oldest = (idle.len() > IDLE_MAX).then(|| idle.remove(0));
             drop((idle, oldest));
         }
+    }
+
+    /// Drops all connections and open transactions, as a crash would. For the simulator.
+    pub fn clear(&self) {
+        lock(&self.idle).clear();
+        lock(&self.slow).clear();
+        self.transactions.clear();
     }
 
     pub(crate) fn has(&self, mutant: Mutant) -> bool {

@@ -2,6 +2,7 @@
 
 use crate::file::{Header, PAGE_BYTES, Snapshot, Write, set_counters};
 use crate::meter::Meter;
+use crate::mutant::Mutant;
 use crate::types::Error;
 use bookshop_sqlite::{File, FileError};
 use bytes::Bytes;
@@ -29,12 +30,15 @@ pub(crate) struct Pager {
     /// The most bytes that `written` may take in a command.
     pub writes_bytes_max: usize,
     pub meter: Meter,
+    /// The engine's deliberate bug.
+    pub mutant: Option<Mutant>,
 }
 
 impl Pager {
     /// Shows `snapshot` to the connection, which must not be in a transaction.
-    pub(crate) fn show(&mut self, snapshot: Snapshot, trusts_cache: bool) {
-        if snapshot.header.stamp != self.header.stamp && !trusts_cache {
+    pub(crate) fn show(&mut self, snapshot: Snapshot, mutant: Option<Mutant>) {
+        self.mutant = mutant;
+        if snapshot.header.stamp != self.header.stamp && mutant != Some(Mutant::TrustCache) {
             self.change_counter = self.change_counter.wrapping_add(1);
             self.first_page = None;
         }
@@ -59,7 +63,7 @@ impl Pager {
             if before.as_ref().map(|it| &it[SCHEMA_COOKIE]) != Some(&page[SCHEMA_COOKIE]) {
                 self.header.schema_stamp = stamp;
             }
-            if before.as_ref() == Some(&page) {
+            if before.as_ref() == Some(&page) || self.forgets(Mutant::ForgetFirstPage, stamp) {
                 written.remove(&1);
             }
             self.first_page = Some(page);
@@ -69,9 +73,17 @@ impl Pager {
         let removed = (self.pages + 1..=self.header.pages).map(|number| (key(number), None));
         let pages = written.into_iter().map(|(it, page)| (key(it), Some(page)));
         let mut writes: Vec<Write> = pages.chain(removed).collect();
-        (self.header.stamp, self.header.pages) = (stamp, self.pages);
+        self.header.stamp = stamp;
+        if !self.forgets(Mutant::ForgetPageCount, stamp) {
+            self.header.pages = self.pages;
+        }
         writes.push((snapshot.key.clone(), Some(self.header.to_bytes())));
         Ok(writes)
+    }
+
+    /// Whether `mutant` is enabled, and the commit with `stamp` leaves the schema unchanged.
+    fn forgets(&self, mutant: Mutant, stamp: u64) -> bool {
+        self.mutant == Some(mutant) && self.header.schema_stamp != stamp
     }
 
     fn stored(&mut self, number: u32) -> Result<Option<Bytes>, Error> {

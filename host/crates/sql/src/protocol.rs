@@ -4,6 +4,7 @@
 //! more follow. Text is its length and its bytes, and a blob is base64 text. Hosts of different
 //! versions exchange these strings and store responses, so only add new tags.
 
+use crate::transfer::Load;
 use crate::types::{Column, Error, Mode, Outcome, Statement, Value};
 use data_encoding::BASE64;
 
@@ -43,6 +44,8 @@ pub enum Request {
         /// The transaction's ID.
         id: u64,
     },
+    /// Runs a step of an operator's load.
+    Load(Load),
 }
 
 /// The outcome of each statement of a request.
@@ -222,7 +225,9 @@ enums! {
         2 Step { id sequence mode statements },
         3 Commit { id sequence has_key },
         4 Rollback { id },
+        5 Load(step),
     }
+    Load { 0 Begin { id }, 1 Pages { id first bytes }, 2 Finish { id replace }, 3 Discard { id }, }
     Response { 0 Ok(outcomes), 1 Err(error), }
     Error {
         0 Refused { code message },

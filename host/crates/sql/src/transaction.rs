@@ -5,6 +5,7 @@
 
 use crate::connection::{Connection, Session};
 use crate::engine::{Context, Done, Engine};
+use crate::lock;
 use crate::mutant::Mutant;
 use crate::protocol::{Encoded, Response};
 use crate::statement::{Access, Runner};
@@ -114,7 +115,8 @@ impl Engine {
         let is_valid = |(progress, connection): &(Progress, Connection)| {
             let is_next = progress.sequence == sequence || self.has(Mutant::RepeatStep);
             let is_current = connection.header().stamp == context.snapshot.header.stamp;
-            is_next && (is_current || !progress.has_lock || self.has(Mutant::TrustLock))
+            let is_trusted = self.has(Mutant::TrustLock) || self.has(Mutant::IgnoreLock);
+            is_next && (is_current || !progress.has_lock || is_trusted)
         };
         let found = self.transactions.take(context, id).filter(is_valid);
         found.ok_or_else(|| {
@@ -190,9 +192,10 @@ fn execute(session: &Session<'_>, statements: &[Statement], access: Access) -> R
     }
     session.control("SAVEPOINT _bookshop_step")?;
     let response = runner.run_all(statements);
-    let ending = match response {
-        Ok(_) => "RELEASE _bookshop_step",
-        Err(_) => "ROLLBACK TO _bookshop_step; RELEASE _bookshop_step",
+    let keeps = lock(session.pager).mutant == Some(Mutant::KeepFailedStep);
+    let ending = match response.is_ok() || keeps {
+        true => "RELEASE _bookshop_step",
+        false => "ROLLBACK TO _bookshop_step; RELEASE _bookshop_step",
     };
     // The savepoint is gone if the statements released an outer one. A failure then ends everything.
     if session.control(ending).is_err() && response.is_err() && !session.sqlite.is_autocommit() {

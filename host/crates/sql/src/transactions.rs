@@ -56,6 +56,10 @@ pub(crate) struct Transactions {
 impl Transactions {
     /// Starts the state of a transaction, which is not in the table until it is [put](Self::put).
     pub(crate) fn begin(&self, context: &Context, id: u64, mode: Mode) -> Result<Progress, Error> {
+        if !has_runtime() {
+            // No task removes expired transactions.
+            lock(&self.open).retain(|_, (it, _)| context.os.clock.monotonic() < it.expires_at);
+        }
         let is_same_caller = |(it, _): &&(Progress, _)| it.caller == context.caller;
         if lock(&self.open).values().filter(is_same_caller).count() >= OPEN_MAX {
             return Err(Error::Locked);
@@ -83,6 +87,11 @@ impl Transactions {
             expires_at,
             _expiry: expiry,
         })
+    }
+
+    pub(crate) fn clear(&self) {
+        lock(&self.open).clear();
+        *lock(&self.first_waiter) = None;
     }
 
     pub(crate) fn remove(&self, id: u64) -> Option<(Progress, Connection)> {

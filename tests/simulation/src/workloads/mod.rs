@@ -1,6 +1,7 @@
 //! Client workloads, and models of the services' guarantees. The models are based only on the
 //! interfaces, not on the implementations.
 
+mod bank;
 mod control;
 mod control_files;
 mod control_model;
@@ -55,6 +56,8 @@ pub enum Kind {
     Upgrade,
     /// A partitioned service that gains partitions.
     Partitions,
+    /// Transfers and audits in a SQL database.
+    Bank,
 }
 
 impl Kind {
@@ -97,6 +100,7 @@ impl Kind {
             Self::Day1 => "day1",
             Self::Upgrade => "upgrade",
             Self::Partitions => "partitions",
+            Self::Bank => "bank",
         }
     }
 
@@ -107,6 +111,8 @@ impl Kind {
             Self::Flow | Self::Mistaken(_) => 800,
             // A demo takes about thirty calls, all from one client.
             Self::Day1 => 600,
+            // A transaction takes about six calls, and more while it waits for the lock.
+            Self::Bank => 400,
             _ => 200,
         }
     }
@@ -125,6 +131,7 @@ impl Kind {
             Self::Upgrade => Box::new(counter::Counter::upgraded()),
             Self::Control => Box::new(control::Control::new(clients)),
             Self::Partitions => Box::new(ledger::Ledger::default()),
+            Self::Bank => Box::new(bank::Bank::default()),
             Self::Store => Box::new(store::Store::default()),
             Self::Day1 => Box::new(day1::Day1::default()),
         }
