@@ -120,8 +120,8 @@ pub(crate) struct History {
     pub timers: BTreeSet<(u64, Bytes)>,
     /// Pending messages.
     pub messages: BTreeSet<MessageId>,
-    /// The index and origin of the first chunk of a large command that has not taken effect.
-    staged: Option<(u64, Option<Origin>)>,
+    /// The origin of the first chunk of a large command that has not taken effect.
+    staged: Option<Origin>,
 }
 
 /// Returns a pair's contribution to the state's checksum.
@@ -183,11 +183,6 @@ impl History {
                 self.term(index)
             ));
         }
-        if self.staged.as_ref().is_some_and(|(at, _)| *at == index) {
-            return Err(format!(
-                "the command staged from entry {index} is acknowledged to a caller, but has not taken effect"
-            ));
-        }
         self.acknowledged = self.acknowledged.max(index);
         Ok(())
     }
@@ -218,7 +213,7 @@ impl History {
         } = Entry::from_bytes(data.clone()).map_err(|error| error.to_string())?;
         if kind == Kind::Move {
             match &writes[..] {
-                [(key, Some(_))] if *key == chunks::key(0) => self.staged = Some((index, origin)),
+                [(key, Some(_))] if *key == chunks::key(0) => self.staged = origin,
                 [(key, Some(_))] if chunks::number(key).is_some() => {}
                 _ => self.staged = None,
             }
@@ -226,7 +221,7 @@ impl History {
         }
         let staged = self.staged.take();
         if chunks > 0 {
-            origin = staged.and_then(|(_, origin)| origin);
+            origin = staged;
             writes = [self.staged_writes(chunks)?, writes].concat();
         }
         let Some(origin) = origin else {
