@@ -11,6 +11,44 @@ from typing import Any
 import harness
 from sql_support import add_database
 
+REQUIREMENTS = "flask==3.1.3\nflask-sqlalchemy==3.1.1\nsqlalchemy==2.1.10\n"
+CREATES_TABLES = """
+from flask import Flask
+from flask_sqlalchemy import SQLAlchemy
+
+app = Flask(__name__)
+app.config["SQLALCHEMY_DATABASE_URI"] = "sqlite+bookshop:///default"
+db = SQLAlchemy(app)
+
+
+class Visit(db.Model):
+    id = db.Column(db.Integer, primary_key=True)
+
+
+with app.app_context():
+    db.create_all()
+
+
+@app.get("/")
+def visit():
+    db.session.add(Visit())
+    db.session.commit()
+    return str(Visit.query.count())
+"""
+
+
+@harness.slow
+class WithoutMigrations(unittest.TestCase):
+    def test_a_module_creates_its_tables_during_its_import(self) -> None:
+        app = harness.Application("sql-python-import", "--lang", "python")
+        app.write("hello/requirements.txt", REQUIREMENTS.replace("2.1.10", "2.0.59"))
+        app.write("hello/service.py", CREATES_TABLES)
+        app.configure('databases = { default = "visits" }')
+        app.append("[database.visits]\nreplicas = 1")
+        with app.running():
+            self.assertIn("uses the network or the host", app.output())
+            self.assertEqual([app.request("/").text for _ in range(4)], ["1", "2", "3", "4"])
+
 
 @harness.slow
 class SqlAlchemy(unittest.TestCase):
@@ -22,7 +60,7 @@ class SqlAlchemy(unittest.TestCase):
         app = cls.app = harness.Application("sql-python", "--lang", "python", hosts=3)
         add_database(app, replicas=3)
         app.copy("python/sql")
-        app.write("hello/requirements.txt", "flask==3.1.3\nflask-sqlalchemy==3.1.1\nsqlalchemy==2.1.10\n")
+        app.write("hello/requirements.txt", REQUIREMENTS)
         # A transfer calls this server between its two updates, and waits there while the test kills the leader.
         cls.halfway = cls.enterClassContext(socket.create_server(("127.0.0.1", 0)))
         cls.halfway.settimeout(60)
