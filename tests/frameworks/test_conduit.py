@@ -24,7 +24,7 @@ import harness
 SUITE = os.environ.get("REALWORLD_SUITE", "")
 SOURCES = harness.REPOSITORY / "components/examples/conduit"
 NEWMAN = harness.TOOLS / "newman"
-KILLS = 4
+KILLS_MIN, KILLS_MAX = 4, 40
 
 
 def consecutive_ports(count: int) -> int | None:
@@ -89,32 +89,39 @@ class Conduit(unittest.TestCase):
         article = {"title": title, "description": "About", "body": "Tšehhov 📚", "tagList": ["b", "a"]}
         return "/articles/" + str(self.send(201, "POST", "/articles", token, {"article": article})["article"]["slug"])
 
-    def while_leaders_die(self, work: Callable[[], object]) -> int:
-        """Repeats `work` during the kills, and returns how often it ran. Alpha always survives."""
-        app, done = self.app, threading.Event()
+    def kill_leader(self, index: int) -> None:
+        """Makes a host the leader, kills it, and waits until the launcher has restarted it."""
+        app, host = self.app, harness.HOSTS[index]
 
-        def repeat() -> int:
-            count = 0
-            while not done.is_set():
-                work()
-                count += 1
-            return count
-
-        def lead(host: str) -> bool:
+        def lead() -> bool:
             app.cli("group", "transfer", "conduit", "--to", host, succeeds=None)
             return app.cli("status", "--field", "groups.conduit.leader", succeeds=None).strip() == host
 
+        harness.until(f"{host} leads", lead)
+        os.kill(int(app.cli("status", "--field", f"hosts.{host}.pid")), signal.SIGKILL)
+        harness.until(f"{host} is back", lambda: app.request("/api/tags", host=index).status == 200)
+
+    def while_leaders_die(self, work: Callable[[], object], is_enough: Callable[[int], bool]) -> int:
+        """Repeats `work`, and returns how often it ran. The kills spare alpha, and last until `is_enough` accepts that count."""
+        runs: list[object] = []
+        done = threading.Event()
+
+        def repeat() -> None:
+            while not done.is_set():
+                runs.append(work())
+
         with ThreadPoolExecutor() as pool:
-            runs = pool.submit(repeat)
+            worker = pool.submit(repeat)
             try:
-                for index in [1, 2] * (KILLS // 2):
-                    host = harness.HOSTS[index]
-                    harness.until(f"{host} leads", lambda host=host: lead(host))  # type: ignore[misc]
-                    os.kill(int(app.cli("status", "--field", f"hosts.{host}.pid")), signal.SIGKILL)
-                    harness.until(f"{host} is back", lambda index=index: app.request("/api/tags", host=index).status == 200)  # type: ignore[misc]
+                kills = 0
+                while not worker.done() and (kills < KILLS_MIN or not is_enough(len(runs))):
+                    self.assertLess(kills, KILLS_MAX)
+                    self.kill_leader(1 + kills % 2)
+                    kills += 1
             finally:
                 done.set()
-            return runs.result()
+            worker.result()
+        return len(runs)
 
     def test_the_api_through_every_host(self) -> None:
         ann, bob = self.register("ann"), self.register("bob")
@@ -139,7 +146,8 @@ class Conduit(unittest.TestCase):
 
     def test_each_article_is_stored_once_and_whole_while_leaders_die(self) -> None:
         token = self.register("cy")
-        published = self.while_leaders_die(lambda: self.publish(token, "Odes"))
+        start = len(self.app.output())
+        published = self.while_leaders_die(lambda: self.publish(token, "Odes"), lambda _: "repeating a transaction" in self.app.output()[start:])
         self.assertEqual(self.send(200, "GET", "/articles?author=cy")["articlesCount"], published)
         for tag in ("a", "b"):
             self.assertEqual(self.send(200, "GET", f"/articles?author=cy&tag={tag}", host=2)["articlesCount"], published)
@@ -159,4 +167,4 @@ class Conduit(unittest.TestCase):
             self.assertNotRegex(output, r"\[[45]\d\d ")
 
         run()
-        self.while_leaders_die(run)
+        self.while_leaders_die(run, lambda runs: runs >= 2)

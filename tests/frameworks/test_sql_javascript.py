@@ -24,6 +24,17 @@ export function answer(method, path) {
 }
 """
 
+OWN_STATE = """import { sqlite } from "./bookshop/index.js";
+
+export function greet(name) {
+  const db = sqlite(name);
+  db.execute("CREATE TABLE IF NOT EXISTS visits (id INTEGER PRIMARY KEY)");
+  const [{ id }] = db.transactionSync((tx) => tx.query("INSERT INTO visits DEFAULT VALUES RETURNING id"));
+  if (id === 2) db.erase();
+  return `${name} ${id}`;
+}
+"""
+
 WITHOUT_SQLITE = """import { test } from "node:test";
 import { sqlite } from "./bookshop/index.js";
 
@@ -38,6 +49,9 @@ class Sql(unittest.TestCase):
         app.copy("javascript/sql")
         app.edit("hello/package.json", '"devDependencies"', f'{PACKAGES}\n"devDependencies"')
         app.configure('instance = "pooled"\ndatabases = { default = "books" }\nlimits = { time = "30s" }')
+        # Both interfaces have a resource named `transaction`, which the bindings must keep apart. Nothing connects.
+        (unused,) = harness.free_ports(1)
+        app.configure(f'postgres = {{ default = "postgres://shop@127.0.0.1:{unused}/shop" }}\ngrants = ["tcp:127.0.0.1:{unused}"]')
         # A transaction that outlived its request would block the next one for longer than that.
         app.append('[database.books]\nreplicas = 3\nmigrations = "../hello/migrations"\nlimits = { transaction = "60s" }')
         native = app.shell("npm test", "hello")
@@ -68,3 +82,11 @@ class Sql(unittest.TestCase):
         with app.running():
             self.assertEqual(app.request("/Emma,Emma").text, "SQLITE_CONSTRAINT_UNIQUE")
             self.assertEqual(app.request("/Odes").text, f"Odes {-(2**60)} 1,2")
+
+    def test_a_replicated_service_has_a_database_for_each_name(self) -> None:
+        app = harness.Application("javascript-sql-own", "--lang", "javascript", "--export", "greeter")
+        app.write("greeter/service.js", OWN_STATE)
+        app.configure("replicated = { replicas = 1 }", "greeter")
+        with app.running():
+            for name, visit in [("Ann", 1), ("Bob", 1), ("Ann", 2), ("Ann", 1)]:
+                self.assertIn(f"{name} {visit}", app.cli("call", "--api", f"127.0.0.1:{app.ports[7201]}", "greeter.greet", f'"{name}"'))

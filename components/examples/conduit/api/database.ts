@@ -2,7 +2,7 @@
 
 import { drizzle } from "drizzle-orm/d1";
 import type { BaseSQLiteDatabase } from "drizzle-orm/sqlite-core";
-import { isRetryable, sqlite } from "./bookshop/index.js";
+import { isRetryable, platformCause, sqlite } from "./bookshop/index.js";
 
 const ATTEMPTS_MAX = 5;
 
@@ -20,8 +20,9 @@ export async function transaction<T>(work: (tx: Queries) => Promise<T>): Promise
     try {
       return await db.transaction(work);
     } catch (error) {
-      // The host waits for the new leader and for the write lock, so no pause is needed here.
       if (attempt === ATTEMPTS_MAX || !isRetryable(error)) throw error;
+      // The host waits for the new leader and for the write lock, so no pause is needed here.
+      console.warn(`repeating a transaction: ${platformCause(error)?.message}`);
     }
   }
 }
