@@ -7,7 +7,7 @@ use anyhow::Result;
 use std::path::Path;
 
 /// Checked separately, because their module names collide.
-const PYTHON_SOURCES: [&str; 9] = [
+const PYTHON_SOURCES: [&str; 11] = [
     "components/examples/languages/fraud-detection",
     "components/examples/languages/wish-list",
     "host/templates/python/bookshop",
@@ -17,11 +17,24 @@ const PYTHON_SOURCES: [&str; 9] = [
     "host/templates/python/http",
     "tests/frameworks/benchmark.py",
     "tests/frameworks/support.py",
+    "tests/it/src/capabilities/sql/tools",
+    "tests/sqllogictest",
 ];
 
 /// Prints the Go files that are not formatted, and fails if there are any. The tests in
 /// `tests/frameworks` run `go vet`, which needs a generated module.
 const GOFMT: &str = "! gofmt -l host/templates/go/bookshop host/templates/go/http 2>&1 | grep .";
+
+/// Type-checks Conduit and the SQL checks of `tests/frameworks` in a copy that has their packages
+/// and the library.
+const TYPESCRIPT: &str = "mkdir -p target/typescript && cd target/typescript \
+    && find . -mindepth 1 -maxdepth 1 ! -name node_modules -exec rm -r {} + \
+    && cp -R ../../components/examples/conduit/api/*.ts ../../components/examples/conduit/api/routes \
+        ../../components/examples/conduit/api/*.json ../../host/templates/javascript/bookshop . \
+    && cp -R ../../tests/frameworks/javascript/sql . && ln -s ../bookshop sql/bookshop \
+    && npm pkg delete devDependencies.drizzle-kit \
+    && npm install --silent --ignore-scripts --no-audit --no-fund kysely@0.28.21 \
+    && node_modules/.bin/tsc";
 
 /// Directories in `components/examples/languages`, with their test commands.
 const UNIT_TESTS: [(&str, &str, &[&str]); 4] = [
@@ -56,10 +69,17 @@ pub fn run(root: &Path) -> Result<bool> {
     for script in ["lint", "check"] {
         is_clean &= succeeds(program(&tools, "npm", &["run", "--silent", script]))?;
     }
+    is_clean &= succeeds(program(root, "sh", &["-c", TYPESCRIPT]))?;
     let gofmt = ["-c", GOFMT];
     is_clean &= succeeds(program(root, "sh", &gofmt))?;
     let fakes = ["-m", "unittest", "test_python_fakes"];
     is_clean &= succeeds(program(&root.join("tests/frameworks"), "python3", &fakes))?;
+    let runner = ["-m", "unittest", "test_records", "test_checks"];
+    is_clean &= succeeds(program(
+        &root.join("tests/sqllogictest"),
+        "python3",
+        &runner,
+    ))?;
     for (service, tool, arguments) in UNIT_TESTS {
         let folder = root.join("components/examples/languages").join(service);
         is_clean &= succeeds(program(&folder, tool, arguments))?;
