@@ -164,8 +164,21 @@ impl Database {
         transaction: &mut Transaction,
         statements: Vec<Statement>,
     ) -> Response {
-        let request = transaction.request(statements);
-        let response = self.send_when_unlocked(&request).await;
+        let mut request = transaction.request(statements);
+        let mut response = self.send_when_unlocked(&request).await;
+        if let (
+            Err(Error::Unavailable { .. }),
+            Request::Step {
+                id, sequence: 0, ..
+            },
+        ) = (&response, &mut request)
+        {
+            // The caller has seen nothing yet, so the transaction can begin on the next leader.
+            // A new ID keeps a late copy of the first attempt apart from it.
+            *id = self.os.entropy.next();
+            transaction.id = *id;
+            response = self.send_when_unlocked(&request).await;
+        }
         transaction.sequence += 1;
         response.map_err(aborted)
     }

@@ -14,7 +14,7 @@ use wasmtime::component::Resource;
 /// Maximum open transactions of one call.
 const OPEN_MAX: usize = 16;
 
-/// A guest's handle: the ID of a transaction.
+/// A guest's handle: the first ID of a transaction.
 #[allow(unreachable_pub, reason = "the generated bindings re-export it")]
 pub struct Handle(u64);
 
@@ -106,7 +106,7 @@ impl CallState {
             && open.rollback.take().is_some()
         {
             // Wait, so that the guest's next statement finds the lock free.
-            self.database(service).rollback(id).await;
+            self.database(service).rollback(open.transaction.id).await;
         }
     }
 
