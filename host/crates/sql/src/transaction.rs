@@ -149,7 +149,9 @@ impl Engine {
         context: &Context,
     ) -> Result<Connection, Error> {
         let reads = std::mem::take(&mut progress.reads);
-        if connection.header().stamp == context.snapshot.header.stamp {
+        // Trying a step as a read may have ended SQLite's transaction, with its savepoints.
+        let is_intact = reads.is_empty() || connection.is_in_transaction();
+        if is_intact && connection.header().stamp == context.snapshot.header.stamp {
             return Ok(connection);
         }
         self.recycle(connection);
@@ -190,18 +192,28 @@ fn execute(session: &Session<'_>, statements: &[Statement], access: Access) -> R
     ) {
         return runner.run_all(statements);
     }
-    session.control("SAVEPOINT _bookshop_step")?;
+    // The name is unique, because the savepoints of earlier steps may remain.
+    let name = format!("_bookshop_{}", session.context.os.entropy.next());
+    session.control(&format!("SAVEPOINT {name}"))?;
     let response = runner.run_all(statements);
     let keeps = lock(session.pager).mutant == Some(Mutant::KeepFailedStep);
     let ending = match response.is_ok() || keeps {
-        true => "RELEASE _bookshop_step",
-        false => "ROLLBACK TO _bookshop_step; RELEASE _bookshop_step",
+        // Releasing it would also release the savepoints that the statements created.
+        true if statements.iter().any(mentions_savepoint) => return response,
+        true => format!("RELEASE {name}"),
+        false => format!("ROLLBACK TO {name}; RELEASE {name}"),
     };
     // The savepoint is gone if the statements released an outer one. A failure then ends everything.
-    if session.control(ending).is_err() && response.is_err() && !session.sqlite.is_autocommit() {
+    if session.control(&ending).is_err() && response.is_err() && !session.sqlite.is_autocommit() {
         session.control("ROLLBACK")?;
     }
     response
+}
+
+fn mentions_savepoint(statement: &Statement) -> bool {
+    const WORD: &[u8] = b"savepoint";
+    let mut parts = statement.text.as_bytes().windows(WORD.len());
+    parts.any(|part| part.eq_ignore_ascii_case(WORD))
 }
 
 fn hash(response: &Response) -> u64 {

@@ -72,3 +72,46 @@ async fn a_read_only_transaction_refuses_writes_and_stays_open() {
     assert_eq!(refused, Error::NeedsWrite.to_string());
     assert_eq!(database.step((1, 1), ReadOnly, ALL).await, "10;20");
 }
+
+/// Runs each script as a step of one transaction, and checks its result.
+async fn check_scripts(database: &mut Database, mode: Mode, steps: &[(&str, &str)]) {
+    for (sequence, (script, expected)) in (0..).zip(steps) {
+        let request = Request::Step {
+            id: 1,
+            sequence,
+            mode,
+            statements: vec![Statement::script(*script)],
+        };
+        assert_eq!(show(database.send(request).await), *expected, "{script}");
+    }
+}
+
+#[tokio::test]
+async fn a_savepoint_outlives_the_script_that_created_it() {
+    for mode in [Immediate, Deferred] {
+        let mut database = Database::new(ACCOUNTS).await;
+        let steps = [
+            ("SAVEPOINT s", ""),
+            ("RELEASE s; UPDATE a SET n = n + 1", ""),
+            ("savepoint t; DELETE FROM a", ""),
+            ("ROLLBACK TO t", ""),
+        ];
+        check_scripts(&mut database, mode, &steps).await;
+        assert_eq!(database.commit((1, 4)).await, "");
+        assert_eq!(database.run(ALL).await, "11;21");
+    }
+}
+
+#[tokio::test]
+async fn a_failed_script_that_cannot_be_undone_alone_ends_the_transaction() {
+    let mut database = Database::new(ACCOUNTS).await;
+    let steps = [
+        ("DELETE FROM a; SAVEPOINT s", ""),
+        (
+            "RELEASE s; SELECT x",
+            "line 1: no such column: x (SQLITE_ERROR)",
+        ),
+    ];
+    check_scripts(&mut database, Immediate, &steps).await;
+    assert_eq!(database.commit((1, 2)).await, "aborted");
+}
