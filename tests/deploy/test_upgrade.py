@@ -10,7 +10,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from customers import Customers, request, sells
-from tools import PROGRAM, ROOT, TARGET, run, start, until
+from tools import PROGRAM, ROOT, TARGET, run, start, succeeds, until
 
 HOSTS = ["alpha", "beta", "gamma"]
 
@@ -47,6 +47,22 @@ def have_identities(admin_ports: list[int]) -> bool:
     return bool(identities) and all(len(found) == 1 and int(found.pop() or 0) for found in identities.values())
 
 
+def keeper_cluster(limits: str) -> str:
+    """Returns a cluster file with one replicated service that stores values on request."""
+    hosts = "".join(
+        f'[[host]]\nname = "{host}"\nhttp = "127.0.0.1:{29000 + place}"\npeer = "127.0.0.1:{29101 + place}"\n'
+        f'api = "127.0.0.1:{29111 + place}"\nadmin = "127.0.0.1:{29301 + place}"\n'
+        for place, host in enumerate(HOSTS)
+    )
+    guests = TARGET / "wasm32-wasip2/component"
+    return (
+        f'[cluster]\nname = "keeper"\ndata = "data"\n{hosts}'
+        f'[service.neighbour]\nwasm = "{guests}/fixture_neighbour.wasm"\n'
+        f'[service.keeper]\nwasm = "{guests}/fixture_keeper.wasm"\n{limits}\n'
+        'replicated = { replicas = 3, queries = ["fixture:hostile/keeper.length"] }\n'
+    )
+
+
 class Upgrade(unittest.TestCase):
     def test_no_order_fails_during_a_rolling_upgrade_from_f895dda(self) -> None:
         self.upgrade("f895dda", 27000, lambda: None)
@@ -62,6 +78,42 @@ class Upgrade(unittest.TestCase):
                 self.assertEqual(call(28111 + place, "shelf/increment", "plain", "visits", 1), {"ok": counted})
 
         self.upgrade("88d37bd", 28000, count_at_every_host)
+
+    def test_a_large_command_waits_for_the_last_host_of_88d37bd(self) -> None:
+        released = released_program("88d37bd")
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "old.toml").write_text(keeper_cluster(""))
+        (folder / "new.toml").write_text(keeper_cluster('limits = { writes = "8MiB" }'))
+        run(released, "certs", "init", "old.toml", cwd=folder)
+        log = self.enterContext((TARGET / "upgrade-large-commands.log").open("w"))
+        processes: dict[str, subprocess.Popen[bytes]] = {}
+
+        def stop(host: str) -> None:
+            processes[host].terminate()
+            self.assertEqual(processes[host].wait(), 0)
+
+        def launch(program: Path, host: str) -> None:
+            file = "old.toml" if program == released else "new.toml"
+            processes[host] = start(self, program, "run", file, "--host", host, cwd=folder, stdout=log, stderr=log)
+
+        def fill(prefix: str) -> tuple[int, str]:
+            """Writes 3 MB in one command, with alpha as the leader if possible."""
+            succeeds(PROGRAM, "group", "transfer", "keeper", "--to", "alpha", "--admin", "127.0.0.1:29301")
+            return request("127.0.0.1:29111", "/call/keeper/fill-many", json.dumps([prefix, 30, 100_000]).encode())
+
+        for host in HOSTS:
+            launch(released, host)
+        for place in range(3):
+            wait_until_ready(29301 + place)
+        for place, host in enumerate(HOSTS):
+            if host == "gamma":
+                until("the command is refused because of gamma", lambda: "upgrade gamma" in fill("a")[1])
+                self.assertIsNone(call(29113, "keeper/length", "a0"))
+            stop(host)
+            launch(PROGRAM, host)
+            wait_until_ready(29301 + place)
+        until("the upgraded hosts accept the command", lambda: fill("a")[0] == 200)
+        self.assertEqual(call(29113, "keeper/length", "a29"), 100_000)
 
     def upgrade(self, release: str, first_port: int, verify: Callable[[], None]) -> None:
         """Runs the release's cluster file, whose ports start at `first_port`. Calls `verify` before the first upgrade and after each one."""

@@ -6,6 +6,7 @@ mod disks;
 pub mod group_fixture;
 mod joining;
 mod kills;
+mod large_commands;
 pub mod load;
 mod members;
 mod network;

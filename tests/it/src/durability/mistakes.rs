@@ -148,7 +148,6 @@ async fn a_call_that_changes_too_much_at_once_changes_nothing() {
         &[
             "keeper",
             "at most 1032192; change less in one call, or raise limits.writes",
-            "change less in one call",
         ],
     );
     for number in 0..5 {
