@@ -73,8 +73,10 @@ impl Systems {
         loads.push((LARGER, host(self.tables[1])?));
         if let Some(dqlite) = &self.dqlite {
             loads.push((DQLITE, dqlite.load(work, clients, clients, scale)?));
-            if work == Work::Insert && clients > 1 {
-                loads.push((DQLITE_QUEUED, dqlite.load(work, clients, 1, scale)?));
+            if clients > 1 {
+                // dqlite runs one write at a time, and its application keeps two idle connections.
+                let in_flight = if work == Work::Insert { 1 } else { 2 };
+                loads.push((DQLITE_QUEUED, dqlite.load(work, clients, in_flight, scale)?));
             }
         }
         Ok(loads)

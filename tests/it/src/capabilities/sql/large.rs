@@ -61,10 +61,16 @@ async fn fill(sql: Sql<'_>, rows: Range<u64>, step: u64, columns: &str) {
     }
 }
 
+/// Returns the terms of both groups, once their leaders are on different hosts. Until then, the
+/// hosts may transfer one to balance them.
 async fn terms(hosts: &Hosts) -> Vec<Value> {
+    until("the leaders are balanced", async || {
+        let one = leader(hosts, "books", &HOSTS).await;
+        (one != leader(hosts, "other", &HOSTS).await).then_some(())
+    })
+    .await;
     let mut terms = Vec::new();
     for group in ["books", "other"] {
-        leader(hosts, group, &HOSTS).await;
         terms.push(operate(hosts, "alpha", &["group", "members", group]).await["term"].take());
     }
     assert!(terms.iter().all(Value::is_u64), "{terms:?}");
@@ -145,8 +151,9 @@ async fn assert_whole(hosts: &Hosts, rows: u64, what: &str, began: Instant) -> u
         (members["copies"] == 3).then_some(())
     })
     .await;
+    // `CROSS JOIN` makes SQLite look up each row instead of scanning the table.
     let sample = format!(
-        "SELECT count(*), (SELECT max(id) + 1 FROM items) FROM n JOIN items ON id = i * {rows} / 500 WHERE content = printf('%0900d', id)"
+        "SELECT count(*), (SELECT max(id) + 1 FROM items) FROM n CROSS JOIN items ON id = i * {rows} / 500 WHERE content = printf('%0900d', id)"
     );
     for host in HOSTS {
         let (sql, expected) = (Sql::at(hosts, host), format!("[[500,{rows}]]"));
@@ -183,7 +190,6 @@ async fn a_gibibyte_survives_leader_kills_a_lost_disk_and_a_restore() {
             let middle = rows.start.midpoint(rows.end);
             let reached = format!("SELECT max(id) >= {middle} FROM items");
             until_within(FETCH_PATIENCE, "half of the rows are written", async || {
-                tokio::time::sleep(Duration::from_millis(20)).await;
                 (summary(&sql.run(&[query(&reached)]).await[0]) == "[[1]]").then_some(())
             })
             .await;
