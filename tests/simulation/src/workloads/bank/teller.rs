@@ -81,12 +81,13 @@ impl Teller {
 
     async fn steps(&mut self, transaction: &mut Transaction, mode: Mode) -> Result<(), Stop> {
         if mode == Mode::ReadOnly {
-            return self.each(transaction, &Operation::AUDIT).await;
+            return self.run(transaction, Operation::AUDIT.to_vec()).await;
         }
         for _ in 0..=self.random.below(2) {
             let has_savepoint = self.random.chance(250);
             if has_savepoint {
-                self.step(transaction, vec![Operation::Savepoint]).await?;
+                self.run(transaction, vec![Operation::Savepoint, Operation::Total])
+                    .await?;
             }
             if self.random.chance(300) {
                 // The transaction continues after an overdraft.
@@ -98,7 +99,7 @@ impl Teller {
             if has_savepoint {
                 let ending = [Operation::RollbackToSavepoint, Operation::Release];
                 let skipped = self.random.below(2) as usize;
-                self.each(transaction, &ending[skipped..]).await?;
+                self.run(transaction, ending[skipped..].to_vec()).await?;
             }
         }
         Ok(())
@@ -124,10 +125,7 @@ impl Teller {
         }
         let debit = Operation::Set(source, from - amount);
         let writes = vec![debit, Operation::Set(target, to + amount), record];
-        match self.random.chance(500) {
-            true => self.each(transaction, &writes).await,
-            false => self.step(transaction, writes).await.map(drop),
-        }
+        self.run(transaction, writes).await
     }
 
     /// Returns a transfer that reads nothing. The debit is last, so an overdraft has to undo the rest.
@@ -151,14 +149,19 @@ impl Teller {
         (transfer, Operation::Record(transfer, memo_bytes))
     }
 
-    /// Runs each statement as a step of its own.
-    async fn each(
+    /// Runs statements as one step, or each as a step of its own.
+    async fn run(
         &mut self,
         transaction: &mut Transaction,
-        operations: &[Operation],
+        operations: Vec<Operation>,
     ) -> Result<(), Stop> {
-        for operation in operations {
-            self.step(transaction, vec![*operation]).await?;
+        let together = if self.random.chance(400) {
+            operations.len()
+        } else {
+            1
+        };
+        for part in operations.chunks(together) {
+            self.step(transaction, part.to_vec()).await?;
         }
         Ok(())
     }
