@@ -13,8 +13,9 @@ const VALUE_BYTES: u32 = 100_000;
 /// Starts a keeper that may write 16 MiB per command and a queue, both led by alpha.
 async fn start() -> Trio {
     let wasm = paths::guest("fixture-keeper");
+    let wasm = wasm.display();
     let keeper = format!(
-        "\n[service.keeper]\nwasm = {wasm:?}\nreplicated = {{ replicas = 3, queries = [\"fixture:hostile/keeper.length\"] }}\nlimits = {{ writes = \"16MiB\", time = \"30s\", cpu = \"30s\" }}\n"
+        "\n[service.keeper]\nwasm = \"{wasm}\"\nreplicated = {{ replicas = 3, queries = [\"fixture:hostile/keeper.length\"] }}\nlimits = {{ writes = \"16MiB\", time = \"30s\", cpu = \"30s\" }}\n"
     );
     // Other tests share the cores, and must not cause an election here.
     let keys = format!("{KEYS}election-timeout = \"1s\"\n");
