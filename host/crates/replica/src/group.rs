@@ -92,8 +92,9 @@ struct PendingEntry {
     /// Empty if the entry is not part of the speculative state.
     writes: Vec<Write>,
     cause: Cause,
-    /// Responses to send once the entry is committed.
-    answers: Vec<(CommandId, CommandResponse)>,
+    /// Responses to send once the entry is committed. A command without one changed nothing, and
+    /// then needs an [`Action::Confirm`]: the entry's votes may be older than the command.
+    answers: Vec<(CommandId, Option<CommandResponse>)>,
 }
 
 /// The origin of an entry.
@@ -419,7 +420,7 @@ impl Group {
     fn answer(&mut self, id: CommandId, answer: CommandResponse, actions: &mut Vec<Action>) {
         let is_hasty = self.has(Mutant::AnswerBeforeCommit);
         match self.pending.back_mut() {
-            Some(pending) if !is_hasty => pending.answers.push((id, answer)),
+            Some(pending) if !is_hasty => pending.answers.push((id, Some(answer))),
             Some(_) | None => actions.push(Action::Answer { id, answer }),
         }
     }

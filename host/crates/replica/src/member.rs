@@ -427,6 +427,14 @@ impl<C: Consensus> Member<C> {
                 self.mark(index);
             }
         }
+        // Queue these now, so that they fail if this replica steps down in the same turn.
+        answers.retain(|action| {
+            let Action::Confirm(id) = action else {
+                return true;
+            };
+            self.asking.push(ReadRequester::Command(*id));
+            false
+        });
         Ok(())
     }
 

@@ -63,7 +63,10 @@ impl Group {
                 Cause::Timer(timer) => self.timers.remove(timer),
                 Cause::Reply(id) => self.messages.remove(id),
             }
-            let answer = |(id, answer)| Action::Answer { id, answer };
+            let answer = |(id, answer)| match answer {
+                Some(answer) => Action::Answer { id, answer },
+                None => Action::Confirm(id),
+            };
             actions.extend(pending.answers.into_iter().map(answer));
             if !pending.writes.is_empty() {
                 self.prepared = None;

@@ -166,10 +166,12 @@ impl Group {
     ) -> Result<(), GroupError> {
         let kind = match &running.waiting {
             QueuedJob::Command(id, None, _) if effects.is_empty() => {
-                if self.pending.is_empty() && !self.is_alone && !self.has(Mutant::TrustLead) {
-                    actions.push(Action::Confirm(*id));
-                } else {
+                if self.is_alone || self.has(Mutant::TrustLead) {
                     self.answer(*id, CommandResponse::Own, actions);
+                } else if let Some(pending) = self.pending.back_mut() {
+                    pending.answers.push((*id, None));
+                } else {
+                    actions.push(Action::Confirm(*id));
                 }
                 return Ok(());
             }

@@ -55,6 +55,7 @@ impl Group {
             .iter_mut()
             .flat_map(|pending| pending.answers.drain(..));
         waiting
+            .map(|(id, answer)| (id, answer.unwrap_or(CommandResponse::Own)))
             .map(|(id, answer)| Action::Answer { id, answer })
             .collect()
     }

@@ -57,6 +57,19 @@ fn what_changes_nothing_is_told_only_if_this_replica_still_leads() {
 }
 
 #[test]
+fn committing_an_earlier_entry_does_not_confirm_a_command_that_changes_nothing() {
+    let mut host = Host::new();
+    host.group.is_alone = false;
+    host.command(1, None);
+    host.set("command 1", "a", "1");
+    host.command(2, None);
+    host.run("command 2", |work| drop(work.get(b"a")));
+    host.check_told(&[]);
+    host.commit();
+    host.check_told(&["1: own", "2: to be confirmed"]);
+}
+
+#[test]
 fn a_full_disk_refuses_what_is_new_and_leaves_the_rest_open() {
     let mut host = Host::new();
     host.command(1, None);
