@@ -61,9 +61,13 @@ pub struct Cluster {
 /// Minimum heartbeats per election timeout, so that one late heartbeat does not depose a leader.
 pub(crate) const HEARTBEATS_MIN: u32 = 5;
 
+/// The default of `checkpoint-log` in a file with databases. Bulk SQL fills the log quickly, and
+/// pages stay in memory until a checkpoint has written them.
+const DATABASE_CHECKPOINT_LOG_BYTES: u64 = 24 << 20;
+
 impl Cluster {
     /// Reads the section. Reports the problem and returns `None` if the name is missing or invalid.
-    pub(super) fn read(section: Section<'_>, folder: &Path) -> Option<Self> {
+    pub(super) fn read(section: Section<'_>, folder: &Path, has_databases: bool) -> Option<Self> {
         let name: Option<LocatedValue<ClusterName>> = section.text("name", str::parse);
         let data = section.text_or_default("data", path::file);
         let certificates = section.text("certificates", path::file);
@@ -78,7 +82,10 @@ impl Cluster {
         let workers = section.count("workers");
         let state_threads = section.count("state-threads");
         let checkpoint_interval = section.duration("checkpoint-interval");
-        let checkpoint_log_bytes = section.size("checkpoint-log");
+        let mut checkpoint_log_bytes = section.size("checkpoint-log");
+        if has_databases && !section.has("checkpoint-log") {
+            checkpoint_log_bytes = DATABASE_CHECKPOINT_LOG_BYTES;
+        }
         let clients = |key| {
             let names = section.list(key, str::parse).unwrap_or_default();
             names

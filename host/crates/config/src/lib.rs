@@ -276,7 +276,7 @@ impl RawConfig {
     fn read(root: Section<'_>, folder: &Path) -> Self {
         let cluster = root
             .optional_child("cluster")
-            .and_then(|section| Cluster::read(section, folder));
+            .and_then(|section| Cluster::read(section, folder, root.has("database")));
         let has_control = cluster.as_ref().is_some_and(|cluster| cluster.control);
         let check_name = |name: Option<&ServiceName>, section: &Section<'_>| {
             if has_control {

@@ -137,7 +137,7 @@ const CORE_KEYS: &[KeyDoc] = &[
         "cluster.checkpoint-log",
         Kind::Size,
         "64MiB",
-        "Amount of log growth that triggers a checkpoint before checkpoint-interval has passed.",
+        "Amount of log growth that triggers a checkpoint before checkpoint-interval has passed. A lower value saves memory. If the file has a database, the default is 24MiB.",
     )
     .within("1MiB", "16GiB"),
     KeyDoc::optional(

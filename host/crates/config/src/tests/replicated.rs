@@ -377,3 +377,14 @@ fn a_service_is_divided_by_an_argument() {
         ]],
     );
 }
+
+#[test]
+fn a_database_lowers_only_the_default_of_checkpoint_log() {
+    let mebibytes = |text: &str| good(text).cluster.checkpoint_log_bytes >> 20;
+    let with_database = format!("{BASE}\n[database.books]\nreplicas = 1\nhosts = [\"alpha\"]");
+    let with_key = with_database.replacen("[[host]]", "checkpoint-log = \"64MiB\"\n[[host]]", 1);
+    assert_eq!(
+        [BASE, &with_database, &with_key].map(mebibytes),
+        [64, 24, 64]
+    );
+}
