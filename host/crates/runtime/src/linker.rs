@@ -105,7 +105,7 @@ impl ServiceLinker {
         let mut linker = self.base.clone();
         let ty = loaded.component.component_type();
         for (interface, import) in ty.imports(&self.engine) {
-            if interface::is_platform(interface) || capability::requirement(interface).is_some() {
+            if capability::is_provided(interface) {
                 check_platform(service, interface, &import.ty, &exports, &self.engine)?;
                 if let ComponentItem::ComponentInstance(instance) = &import.ty {
                     let functions = imported_functions(&self.engine, interface, instance);

@@ -6,7 +6,7 @@
 use super::StoreData;
 use bookshop_config::ServiceConfig;
 use bookshop_os::{Disk, Os};
-use bookshop_types::interface::{FunctionName, compatible, without_version};
+use bookshop_types::interface::{FunctionName, compatible, is_platform, without_version};
 use std::any::{Any, TypeId};
 use std::path::PathBuf;
 use wasmtime::component::types::ComponentFunc;
@@ -168,6 +168,11 @@ fn find(interface: &str) -> Option<&'static Capability> {
 #[must_use]
 pub fn requirement(interface: &str) -> Option<Requirement> {
     find(interface).map(|it| it.requirement)
+}
+
+/// Whether an import of `interface` is the host's to satisfy, and not another service's.
+pub(crate) fn is_provided(interface: &str) -> bool {
+    is_platform(interface) || find(interface).is_some()
 }
 
 /// Returns the configuration line that a component needs to use `interface`, if the interface

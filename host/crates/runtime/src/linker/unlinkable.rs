@@ -3,7 +3,6 @@
 use super::{ServiceLinker, check_offered, imported_functions, refused_import};
 use crate::compat;
 use crate::imports::{StoreData, capability};
-use bookshop_types::interface;
 use std::collections::BTreeMap;
 use wasmtime::component::types::ComponentItem;
 use wasmtime::component::{Component, Linker, ResourceType};
@@ -26,7 +25,8 @@ impl ServiceLinker {
                     Vec::new()
                 }
             };
-            let reason = match interface::is_platform(name) {
+            let is_provided = capability::is_provided(name);
+            let reason = match is_provided {
                 true if check_offered("", name).is_err() => Some(not_offered(name)),
                 true => capability::define(&mut linker, name, &functions)
                     .err()
@@ -34,7 +34,7 @@ impl ServiceLinker {
                 false => functions.iter().find_map(|(_, ty)| compat::not_a_value(ty)),
             };
             refused.extend(reason.map(|reason| (name.to_owned(), reason)));
-            if !interface::is_platform(name) && !functions.is_empty() {
+            if !is_provided && !functions.is_empty() {
                 self.stand_in(&mut linker, component, name)?;
             }
         }
