@@ -112,6 +112,19 @@ impl Snapshot {
         page.map_err(|error| Error::unavailable(&error))
     }
 
+    /// Returns `count` pages as they are stored, starting with `first`.
+    pub(crate) fn pages(&self, first: u32, count: usize) -> Result<Vec<Option<Bytes>>, Error> {
+        let end = first.saturating_add(count as u32);
+        let [low, high] = [first, end].map(|number| self.page_key(self.header.area, number));
+        let mut pages = vec![None; count];
+        for pair in self.view.scan(&low, Some(&high), false) {
+            let (key, page) = pair.map_err(|error| Error::unavailable(&error))?;
+            let number = u32::from_be_bytes(*key.last_chunk().expect("keys end with a number"));
+            pages[(number - first) as usize] = Some(page);
+        }
+        Ok(pages)
+    }
+
     /// Returns the writes that delete the database.
     pub fn deletions(&self) -> impl Iterator<Item = Write> {
         let pages = (1..=self.header.pages).map(|it| self.page_key(self.header.area, it).into());

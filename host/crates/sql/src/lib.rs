@@ -25,6 +25,7 @@ pub mod migrations;
 pub mod mutant;
 mod pager;
 pub mod protocol;
+mod read_ahead;
 mod statement;
 mod transaction;
 mod transactions;

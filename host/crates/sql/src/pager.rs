@@ -3,6 +3,7 @@
 use crate::file::{Header, PAGE_BYTES, Snapshot, Write, set_counters};
 use crate::meter::Meter;
 use crate::mutant::Mutant;
+use crate::read_ahead::ReadAhead;
 use crate::types::Error;
 use bookshop_sqlite::{File, FileError};
 use bytes::Bytes;
@@ -25,6 +26,7 @@ pub(crate) struct Pager {
     first_page: Option<Bytes>,
     /// SQLite drops its page cache when this differs from the value that it last saw.
     change_counter: u32,
+    read_ahead: ReadAhead,
     written: BTreeMap<u32, Bytes>,
     pages: u32,
     /// The most bytes that `written` may take in a command.
@@ -44,11 +46,13 @@ impl Pager {
         }
         (self.header, self.pages) = (snapshot.header, snapshot.header.pages);
         self.snapshot = Some(snapshot);
+        self.read_ahead.clear();
     }
 
     /// Releases the snapshot. Returns whether SQLite's caches still describe it.
     pub(crate) fn release(&mut self) -> bool {
         self.snapshot = None;
+        self.read_ahead.clear();
         self.written.is_empty()
     }
 
@@ -90,7 +94,10 @@ impl Pager {
         let Some(snapshot) = &self.snapshot else {
             return Ok(None);
         };
-        let read = || Ok(snapshot.page(number)?.filter(|it| it.len() == PAGE_BYTES));
+        let mut read = || {
+            let page = self.read_ahead.page(snapshot, number)?;
+            Ok(page.filter(|it| it.len() == PAGE_BYTES))
+        };
         if number != 1 {
             return read();
         }

@@ -121,7 +121,7 @@ impl Engine {
         let found = self.transactions.take(context, id).filter(is_valid);
         found.ok_or_else(|| {
             Error::Aborted(format!(
-                "the transaction was rolled back: it was open for more than limits.transaction ({} ms), the database's leader changed, or a statement ended it; run it again",
+                "the transaction was rolled back: the database's leader changed, the transaction exceeded limits.transaction ({} ms), or a statement ended it; run it again",
                 context.limits.transaction.as_millis()
             ))
         })
