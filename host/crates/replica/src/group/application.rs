@@ -55,6 +55,9 @@ impl Group {
             .is_some_and(|pending| pending.index == index);
         let pending = if mine { self.pending.pop_front() } else { None };
         self.index = index;
+        if let Some(backlog) = &mut self.checkpoint_backlog {
+            *backlog += data.len();
+        }
         if let Some(pending) = pending {
             self.pending_bytes = self.pending_bytes.saturating_sub(pending.bytes);
             self.meta = pending.meta;

@@ -35,7 +35,7 @@ impl Group {
         self.continue_staging(now, actions);
         while self.running.is_none() && self.pending_bytes < PENDING_BYTES_MAX {
             self.tidy(now, actions);
-            if self.is_staging() {
+            if self.is_staging() || self.waits_for_checkpoint() {
                 self.siblings = None;
                 return Ok(());
             }

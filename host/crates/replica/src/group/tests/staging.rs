@@ -302,3 +302,20 @@ fn a_member_that_returns_with_an_older_binary_gets_only_entries_that_it_reads() 
     host.write_large(1);
     host.check_outdated("beta");
 }
+
+#[test]
+fn commands_wait_for_a_checkpoint_that_has_fallen_behind() {
+    let mut host = Host::large();
+    host.write_large(1);
+    host.commit_all();
+    host.write_checkpoint();
+    for id in 2..=4 {
+        host.write_large(id);
+        host.commit_all();
+    }
+    host.command(5, None);
+    assert!(host.job.is_none());
+    host.finish_checkpoint();
+    host.pass(0);
+    host.set("command 5", "a", "1");
+}
