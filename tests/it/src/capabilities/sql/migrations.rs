@@ -188,7 +188,8 @@ async fn dev_applies_a_corrected_file_and_an_added_one() {
         .until_said("1_books.sql: line 1: near \"TABEL\"")
         .await;
     write(&file, "1_books.sql", BOOKS);
-    cluster.until_said("all hosts run the change").await;
+    // The launcher's first `apply` may find the correction before the watcher does.
+    sql.until_rows(ALL, r#"[["Emma"]]"#).await;
     write(&file, "2_prices.sql", PRICES);
     sql.until_rows(ALL, PRICED).await;
     cluster.terminate().await;
