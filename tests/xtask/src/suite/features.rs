@@ -13,9 +13,6 @@ use std::path::Path;
 ///
 /// # Errors
 /// `cargo tree` fails.
-///
-/// # Errors
-/// `cargo tree` fails.
 pub fn are_equal(root: &Path, selections: &[Vec<&str>]) -> Result<bool> {
     let program = tree(root, "normal", &[PROGRAM])?;
     let mut are_equal = true;

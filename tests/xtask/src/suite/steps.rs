@@ -9,7 +9,7 @@ use anyhow::Result;
 use std::path::Path;
 
 /// Crates of the host that have no unit tests.
-const WITHOUT_TESTS: [&str; 2] = ["bookshop-embedded", "bookshop-features"];
+const WITHOUT_TESTS: [&str; 3] = ["bookshop-sqlite", "bookshop-embedded", "bookshop-features"];
 /// Component tests take far longer to optimise than to run.
 const COMPONENTS: [&str; 1] = ["--config=profile.release.opt-level=1"];
 
