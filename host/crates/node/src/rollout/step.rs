@@ -45,7 +45,10 @@ impl Rollout {
         let running = match self.taken.taken.running() {
             Some(running) => running.components.clone(),
             // A component that was missing at startup is new to this host.
-            None => self.own_components().await?.into_iter().flatten().collect(),
+            None => {
+                let files = self.own_components().await?.into_iter().flatten();
+                files.map(|file| self.loaded(file, components)).collect()
+            }
         };
         let others = components.iter().filter(|it| !running.contains(it));
         let mut others = others.filter(|it| config.service(&it.service).is_some());
@@ -72,6 +75,23 @@ impl Rollout {
             }
             (Some(_), Some(_)) => Step::Restart,
         }))
+    }
+
+    /// Returns the component that this host loaded from `file`, which may have been rebuilt since.
+    /// Only its digest is known, unless it is one of `known`.
+    fn loaded(&self, file: Component, known: &[Component]) -> Component {
+        let mut slots = self.services.iter();
+        let slot = slots.find(|slot| *slot.service.name == *file.service);
+        let version = slot.and_then(|slot| slot.running());
+        let Some(version) = version.filter(|it| *it.digest != *file.digest) else {
+            return file;
+        };
+        let same = known.iter().find(|it| *it.digest == *version.digest);
+        Component {
+            digest: version.digest.to_string(),
+            bytes: same.map_or(file.bytes, |it| it.bytes),
+            ..file
+        }
     }
 
     /// Loads and links what the step needs, without running it.
