@@ -1,5 +1,6 @@
 """The default Python service, a service that exports functions, what the build rejects, and the guide."""
 
+import http.client
 import unittest
 
 import harness
@@ -30,6 +31,28 @@ def greet(name):
         raise Err("no name")
     return f"Hello, {name}!"
 """
+PLAIN_WSGI = """
+import io
+
+from wit_world.imports.wasi_http_types import Fields
+
+READERS = {
+    "/lines": list,
+    "/next": lambda body: [next(body), body.read(1), body.readline()],
+    "/text": lambda body: io.TextIOWrapper(body, "ascii").readlines(),
+    "/kind": lambda body: isinstance(body, io.BufferedIOBase),
+    # The lowest free handles show how many resources the instance holds.
+    "/handles": lambda body: max(it.handle for it in [Fields() for _ in range(20)]),
+}
+
+
+def app(environ, start_response):
+    path = environ["PATH_INFO"]
+    start_response("200 OK", [("not valid" if path == "/header" else "valid", "yes")])
+    if path == "/abort":
+        yield b"a"
+    yield repr(READERS[path](environ["wsgi.input"]) if path != "/header" else "").encode()
+"""
 
 
 @harness.slow
@@ -40,6 +63,23 @@ class Python(unittest.TestCase):
         with app.running():
             self.assertEqual([app.request(it).text for it in ("/", "/Ann", "/%C3%9Clo")], ["Hello, world!\n", "Hello, Ann!\n", "Hello, Ülo!\n"])
             self.assertEqual(app.request("/Ann", "PUT").status, 405)
+
+    def test_a_pooled_instance_reads_bodies_and_releases_each_request(self) -> None:
+        app = harness.Application("python-http", "--lang", "python")
+        app.write("hello/service.py", PLAIN_WSGI)
+        with app.running():
+
+            def check(path: str, expected: object) -> None:
+                self.assertEqual(app.request(path, "POST", b"one\ntwo\n").text, repr(expected))
+
+            for _ in range(50):
+                check("/lines", [b"one\n", b"two\n"])
+                check("/next", [b"one\n", b"t", b"wo\n"])
+                check("/text", ["one\n", "two\n"])
+                check("/kind", True)
+                self.assertEqual([app.request("/kind", "HEAD").status, app.request("/header").status, app.request("/absent").status], [200, 500, 500])
+                self.assertRaises((http.client.IncompleteRead, ConnectionError), app.request, "/abort")
+                self.assertLess(int(app.request("/handles").text), 30)
 
     def test_services_call_each_other_and_read_run_time_values(self) -> None:
         app = harness.Application("python-calls", "--lang", "python", "--export", "greeter")

@@ -5,6 +5,7 @@ from typing import Any
 from componentize_py_types import Ok
 from wit_world.imports import wasi_http_types as types
 
+from . import resources
 from .streams import Headers, Reader, Writer, drop, fields
 
 METHODS: dict[type, str] = {
@@ -25,8 +26,11 @@ class Exchange:
         self.path, _, self.query = target.partition("?")
         self.scheme = "https" if type(request.scheme()) is types.Scheme_Https else "http"
         self.authority = request.authority() or "localhost"
-        with request.headers() as headers:
-            self.headers: Headers = headers.entries()
+        resources.is_manual = True
+        headers = request.headers()
+        resources.is_manual = False
+        self.headers: Headers = headers.entries()
+        headers.__exit__(None, None, None)
         #: The response body, from `start` on.
         self.writer: Writer | None = None
         #: Whether the response may have a body.
@@ -50,11 +54,15 @@ class Exchange:
         """Sends the head of the response."""
         if not 200 <= status <= 999:
             raise ValueError(f"{status} is not the status of a final response")
-        response = types.OutgoingResponse(fields(headers))
+        resources.is_manual = True
+        try:
+            response = types.OutgoingResponse(fields(headers))
+            self.writer = Writer(response.body())
+        finally:
+            resources.is_manual = False
         if status != 200:
             response.set_status_code(status)
             self.has_body &= status not in (204, 304)
-        self.writer = Writer(response.body())
         types.ResponseOutparam.set(self._outparam, Ok(response))
         return self.writer
 

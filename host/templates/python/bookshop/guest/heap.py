@@ -8,10 +8,10 @@ from itertools import batched
 from pathlib import Path
 from types import CodeType
 
-# The allocator keeps a list of free blocks for each size up to this one.
-SMALL_BYTES_MAX = 512
-# This many adjacent blocks in a row show that the allocator has no scattered ones left.
-ADJACENT_BLOCKS = 6
+# The size of the allocator's smallest block, which holds an `object`.
+BLOCK_BYTES = 16
+PAGE_BYTES = 4096
+SPARE_BYTES = 512 << 10
 
 _kept: list[object] = []
 
@@ -29,6 +29,8 @@ def settle(addresses: Path) -> None:
     # A collection writes to every object that it visits.
     gc.freeze()
     _fill_holes()
+    # The allocator keeps freed memory, so a typical request does not have to ask the host for more.
+    bytes(SPARE_BYTES)
 
 
 def _untracked(outer: object) -> Iterator[object]:
@@ -47,10 +49,10 @@ def _untracked(outer: object) -> Iterator[object]:
 def _fill_holes() -> None:
     """Occupies the small free blocks that are scattered over the heap, so that a request's objects share a few pages."""
     blocks: list[object] = []
-    for size in (0, *range(8, SMALL_BYTES_MAX, 8)):
-        previous = adjacent = 0
-        while adjacent < ADJACENT_BLOCKS:
-            blocks.append(bytes(size) if size else object())
-            adjacent = adjacent + 1 if 0 < id(blocks[-1]) - previous <= size + 48 else 0
-            previous = id(blocks[-1])
+    previous = adjacent = 0
+    # The allocator splits the smallest hole first, so a page of adjacent blocks shows that no smaller hole is left.
+    while adjacent < PAGE_BYTES // BLOCK_BYTES:
+        blocks.append(object())
+        adjacent = adjacent + 1 if id(blocks[-1]) - previous == BLOCK_BYTES else 0
+        previous = id(blocks[-1])
     _kept.append(blocks)

@@ -18,7 +18,7 @@ import componentize_py_runtime
 from wit_world import exports
 
 from ..checks import contract, imports, tripwires
-from . import heap, loaders, patches, warm
+from . import handover, heap, loaders, patches, warm
 from .application import Exported, HttpHandler
 
 # componentize-py names its mounts by number. Files have the same paths at run time, because modules remember theirs.
@@ -38,6 +38,7 @@ def prepare() -> dict[str, object]:
     _compile(PACKAGES, py_compile.PycInvalidationMode.UNCHECKED_HASH)
     # `dev` replaces the sources but keeps this bytecode, so it is checked against them.
     _compile(APP, py_compile.PycInvalidationMode.CHECKED_HASH)
+    handover.install()
     loaders.install()
     patches.install(str(PACKAGES))
     sys.path[:] = [str(APP), str(STANDARD), str(PACKAGES), "/world", "/bundled"]
@@ -67,7 +68,7 @@ def prepare() -> dict[str, object]:
 
     sys.path_importer_cache.clear()
     del sys.path[-2:]
-    heap.settle(ROOT / "objects")
+    handover.finish_with(lambda: heap.settle(ROOT / "objects"))
     return implementations
 
 

@@ -18,7 +18,7 @@ Headers = list[tuple[str, bytes]]
 def drop(*resources: Any) -> None:
     """Releases resources in order. The host traps if a parent goes before its child, so the order cannot be left to the collector."""
     for resource in resources:
-        if is_open(resource):
+        if resource is not None and is_open(resource):
             resource.__exit__(None, None, None)
 
 

@@ -6,13 +6,14 @@ Requests go only to throwaway applications. The user's handlers never run during
 import gc
 import importlib
 import mimetypes
+import re
 import sys
+from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
+from . import rehearsal
 from .application import server_for
-from .exchange import Exchange
-from .streams import Headers
 
 # Modules that a loaded module imports on first use.
 LATE_IMPORTS = {
@@ -24,36 +25,8 @@ LATE_IMPORTS = {
 }
 # The interpreter specialises bytecode during its first executions, and each such write would copy a page in every instance.
 ROUNDS = 12
-
-
-class _Rehearsal(Exchange):
-    """An exchange without a host, which is also its own request and response body."""
-
-    def __init__(self, method: str, path: str, body: bytes = b"") -> None:
-        self.method, self.path, self.query, self.scheme, self.authority = method, path, "a=b", "http", "localhost:8080"
-        self.headers = [("accept", b"*/*"), ("cookie", b"a=b"), ("content-type", b"application/json"), ("content-length", b"%d" % len(body))]
-        self.writer, self.has_body, self._body = None, True, body
-
-    def take(self, size: int) -> bytes:
-        body, self._body = self._body, b""
-        return body
-
-    read = take
-
-    def reader(self) -> Any:
-        return self
-
-    def start(self, status: int, headers: Headers) -> Any:
-        self.writer = self  # type: ignore[assignment]
-        return self
-
-    def offer(self, data: bytes) -> bytes:
-        return b""
-
-    write = offer
-
-    def finish(self) -> None:
-        """Has no body to end."""
+# After such a mix, the interpreter waits hundreds of executions before it specialises for an ordinary, successful request.
+STEADY_REQUESTS = 300
 
 
 def _import_late() -> None:
@@ -67,14 +40,33 @@ def packages() -> None:
     """Prepares the packages that are loaded."""
     mimetypes.init()
     _import_late()
+    # Compiling has filled the cache of attribute lookups with names that no request needs.
+    sys._clear_internal_caches()
+    _rehearse("wsgi", _plain)
     for package, kind, create in (("flask", "wsgi", _flask), ("starlette", "asgi", _starlette)):
         # Warming only saves time, so a version that does not fit must not fail the build.
         with suppress(Exception):
-            for round_ in range(ROUNDS if package in sys.modules else 0):
-                # Each round starts a server, because a fresh instance runs the lifespan too.
-                serve = server_for(kind, create())
-                for request in (("GET", "/Ann"), ("POST", "/Ann", b'{"a": %d}' % round_), ("GET", "/no/page")):
-                    serve(_Rehearsal(*request), "")
+            if package in sys.modules:
+                _rehearse(kind, create)
+
+
+def _rehearse(kind: str, create: Callable[[], Any]) -> None:
+    for round_ in range(ROUNDS):
+        # Each round starts a server, because a fresh instance runs the lifespan too.
+        serve = server_for(kind, create())
+        rehearsal.request(serve, "/no/page")
+        rehearsal.request(serve, "/Ann", b'{"a": %d}' % round_)
+        rehearsal.request(serve, "/Ann")
+    for _ in range(STEADY_REQUESTS):
+        rehearsal.request(serve, "/json/Ann")
+
+
+def _plain() -> Any:
+    def app(environ: dict[str, Any], start_response: Any) -> list[bytes]:
+        start_response("200 OK", [("Content-Type", "text/plain")])
+        return [environ["wsgi.input"].read() or b"text"]
+
+    return app
 
 
 def _flask() -> Any:
@@ -83,7 +75,10 @@ def _flask() -> Any:
     app.secret_key = "rehearsal"
     app.get("/<name>", endpoint="page")(lambda name: flask.render_template_string("{{ name }} {{ url_for('page', name=name) }}", name=name))
     app.post("/<name>", endpoint="data")(lambda name: flask.session.update(flask.request.args) or flask.request.get_json())
-    return app
+    # Without a key, Flask takes another path through its sessions.
+    keyless = flask.Flask("flask")
+    keyless.get("/json/<name>")(lambda name: {"name": name})
+    return lambda environ, start_response: (keyless if environ["PATH_INFO"].startswith("/json/") else app)(environ, start_response)
 
 
 def _starlette() -> Any:
@@ -91,6 +86,7 @@ def _starlette() -> Any:
         app = fastapi.FastAPI()
 
         @app.get("/{name}")
+        @app.get("/json/{name}")
         def page(name: str) -> dict[str, str]:
             return {"name": name}
 
@@ -101,7 +97,8 @@ def _starlette() -> Any:
         return app
     responses = importlib.import_module("starlette.responses")
     app = importlib.import_module("starlette.applications").Starlette()
-    app.add_route("/{name}", lambda request: responses.JSONResponse(request.path_params), ["GET", "POST"])
+    for path in ("/{name}", "/json/{name}"):
+        app.add_route(path, lambda request: responses.JSONResponse(request.path_params), ["GET", "POST"])
     return app
 
 
@@ -111,6 +108,12 @@ def application() -> None:
     for app in _instances("flask", "Flask"):
         app.url_map.update()
         _ = app.jinja_env
+        # Werkzeug compiles the pattern of a path segment when a request first reaches it.
+        for rule in app.url_map.iter_rules():
+            for part in getattr(rule, "_parts", ()):
+                with suppress(AttributeError, re.error):
+                    if not part.static:
+                        re.compile(part.content)
     for app in _instances("starlette.applications", "Starlette"):
         app.middleware_stack = app.middleware_stack or app.build_middleware_stack()
     for environment in _instances("jinja2", "Environment"):

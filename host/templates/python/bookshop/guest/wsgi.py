@@ -2,7 +2,8 @@
 
 import io
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from functools import cached_property
 from typing import Any
 from urllib.parse import unquote
 
@@ -18,13 +19,43 @@ CONSTANTS = {
     "wsgi.multiprocess": True,
     "wsgi.run_once": False,
 }
+VARIABLES = ("REQUEST_METHOD", "SCRIPT_NAME", "PATH_INFO", "QUERY_STRING", "HTTP_HOST", "SERVER_NAME", "SERVER_PORT")
+# Copying a dictionary is faster than growing one.
+TEMPLATE: dict[str, Any] = CONSTANTS | dict.fromkeys((*VARIABLES, "wsgi.url_scheme", "wsgi.errors", "wsgi.input"))
+
+
+@io.BufferedIOBase.register
+class _Input:
+    """The request body. Most requests never read it, so the buffered file is created on first use."""
+
+    def __init__(self, exchange: Exchange) -> None:
+        self._exchange = exchange
+
+    @cached_property
+    def _file(self) -> io.BufferedReader:
+        return io.BufferedReader(RawInput(self._exchange.read), BUFFER_BYTES)
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._file, name)
+
+    def __iter__(self) -> Iterator[bytes]:
+        return self._file
+
+    def __next__(self) -> bytes:
+        return next(self._file)
+
+    def __enter__(self) -> io.BufferedReader:
+        return self._file
+
+    def __exit__(self, *error: object) -> None:
+        self._file.close()
 
 
 def environment(exchange: Exchange, base: str) -> dict[str, Any]:
     path = exchange.path
     if "%" in path or not path.isascii():
         path = unquote(path.encode(), "latin-1")
-    environ: dict[str, Any] = CONSTANTS.copy()
+    environ = TEMPLATE.copy()
     for name, raw in exchange.headers:
         # `X_User` and `X-User` would share a key, which lets a client forge a header that a proxy sets.
         if "_" in name:
@@ -42,7 +73,7 @@ def environment(exchange: Exchange, base: str) -> dict[str, Any]:
     environ["SERVER_NAME"], environ["SERVER_PORT"] = exchange.server()
     environ["wsgi.url_scheme"] = exchange.scheme
     environ["wsgi.errors"] = sys.stderr
-    environ["wsgi.input"] = io.BufferedReader(RawInput(exchange.read), BUFFER_BYTES)
+    environ["wsgi.input"] = _Input(exchange)
     return environ
 
 
