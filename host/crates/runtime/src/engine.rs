@@ -15,8 +15,11 @@ pub(crate) const TICK: Duration = Duration::from_millis(1);
 /// Native stack size of one call. The guest may use a quarter, and the rest is for the host
 /// functions that it calls.
 const STACK_BYTES: usize = 2 << 20;
-/// Memory that stays resident in a slot between calls instead of returning to the kernel: about
-/// what a small service touches.
+/// Written pages that stay resident in a slot between calls: more than a web framework writes for
+/// one request. Resetting such a page is a copy, which costs a tenth of a page fault.
+const KEEP_WRITTEN_BYTES: usize = 4 << 20;
+/// Bytes that stay resident where the kernel does not report the written pages. wasmtime resets all
+/// of them after each call, so this is about what a small service touches.
 const KEEP_RESIDENT_BYTES: usize = 1 << 20;
 const TABLE_KEEP_RESIDENT_BYTES: usize = 64 << 10;
 /// Slots returned to the kernel in one system call.
@@ -26,7 +29,7 @@ const DECOMMIT_BATCH: usize = 16;
 /// page touched.
 const WARM_MEMORIES_PER_CORE: usize = 50;
 /// Per-component limits. A Rust service has three core instances, a Go service five, and a Python
-/// service fourteen.
+/// service fourteen unless they are merged. A merged module has all the memories and tables.
 const CORE_INSTANCES_PER_COMPONENT: u32 = 16;
 const MEMORIES_PER_COMPONENT: u32 = 2;
 const TABLES_PER_COMPONENT: u32 = 8;
@@ -110,17 +113,23 @@ fn settings() -> Config {
 }
 
 fn pool(room: PoolCapacity, pagemap_scan: Enabled) -> PoolingAllocationConfig {
+    let keep_resident_bytes = match pagemap_scan {
+        Enabled::Yes => KEEP_WRITTEN_BYTES,
+        Enabled::No | Enabled::Auto => KEEP_RESIDENT_BYTES,
+    };
     let mut pool = PoolingAllocationConfig::new();
     pool.total_component_instances(room.calls)
         .total_core_instances(room.calls * CORE_INSTANCES_PER_COMPONENT)
         .max_core_instances_per_component(CORE_INSTANCES_PER_COMPONENT)
         .total_memories(room.calls * MEMORIES_PER_COMPONENT)
         .max_memories_per_component(MEMORIES_PER_COMPONENT)
+        .max_memories_per_module(MEMORIES_PER_COMPONENT)
         .total_tables(room.calls * TABLES_PER_COMPONENT)
         .max_tables_per_component(TABLES_PER_COMPONENT)
+        .max_tables_per_module(TABLES_PER_COMPONENT)
         .total_stacks(room.calls)
         .max_memory_size(usize::try_from(room.memory_bytes).unwrap_or(usize::MAX))
-        .linear_memory_keep_resident(KEEP_RESIDENT_BYTES)
+        .linear_memory_keep_resident(keep_resident_bytes)
         .table_keep_resident(TABLE_KEEP_RESIDENT_BYTES)
         .async_stack_keep_resident(KEEP_RESIDENT_BYTES)
         .max_unused_warm_slots(warm_memories())
@@ -170,6 +179,43 @@ impl Drop for Ticker {
             thread.thread().unpark();
             // The thread cannot panic, and `drop` could not report it anyway.
             let _ = thread.join();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use wasmtime::{Instance, Module, Store};
+
+    #[test]
+    fn a_fresh_instance_sees_nothing_that_an_earlier_one_wrote() {
+        const PAGE_BYTES: usize = 4096;
+        let bytes = 4 * KEEP_WRITTEN_BYTES;
+        let (engine, _) = runtime(PoolCapacity {
+            calls: 1,
+            memory_bytes: bytes as u64,
+        })
+        .unwrap();
+        let text = format!(
+            r#"(module (memory (export "memory") {}) (data (i32.const 0) "a") (data (i32.const {}) "z"))"#,
+            bytes >> 16,
+            bytes / 2,
+        );
+        let module = Module::new(&engine, wat::parse_str(text).unwrap()).unwrap();
+        let mut pristine = vec![0; bytes];
+        (pristine[0], pristine[bytes / 2]) = (b'a', b'z');
+        // Scattered pages: first fewer than stay resident, then more.
+        for step in [16, 16, 5, 2, 2, 1, 1, 16] {
+            let mut store = Store::new(&engine, ());
+            store.set_epoch_deadline(1);
+            let instance = Instance::new(&mut store, &module, &[]).unwrap();
+            let memory = instance.get_memory(&mut store, "memory").unwrap();
+            let memory = memory.data_mut(&mut store);
+            assert!(memory == pristine, "the memory is not reset");
+            for page in memory.chunks_mut(PAGE_BYTES).step_by(step) {
+                page.fill(1);
+            }
         }
     }
 }
