@@ -23,6 +23,7 @@ use functions::Functions;
 
 mod checksum;
 mod functions;
+mod merge;
 mod superseded;
 
 /// Wall-clock limit for a compilation. A 20 MB Python runtime takes on the order of ten CPU
@@ -312,7 +313,10 @@ fn compile(bytes: &[u8], known: Option<Arc<Functions>>) -> wasmtime::Result<Vec<
         Some(functions) => engine::compiler_knowing(functions)?,
         None => engine::compiler()?,
     };
-    engine.precompile_component(bytes)
+    match merge::merged(bytes) {
+        Ok(merged) => engine.precompile_component(&merged),
+        Err(_) => engine.precompile_component(bytes),
+    }
 }
 
 /// FNV-1a. The standard library's hasher may change between versions, and these hashes are part of
