@@ -25,8 +25,6 @@ LATE_IMPORTS = {
 }
 # The interpreter specialises bytecode during its first executions, and each such write would copy a page in every instance.
 ROUNDS = 12
-# After such a mix, the interpreter waits hundreds of executions before it specialises for an ordinary, successful request.
-STEADY_REQUESTS = 300
 
 
 def _import_late() -> None:
@@ -57,7 +55,6 @@ def _rehearse(kind: str, create: Callable[[], Any]) -> None:
         rehearsal.request(serve, "/no/page")
         rehearsal.request(serve, "/Ann", b'{"a": %d}' % round_)
         rehearsal.request(serve, "/Ann")
-    for _ in range(STEADY_REQUESTS):
         rehearsal.request(serve, "/json/Ann")
 
 
@@ -86,7 +83,6 @@ def _starlette() -> Any:
         app = fastapi.FastAPI()
 
         @app.get("/{name}")
-        @app.get("/json/{name}")
         def page(name: str) -> dict[str, str]:
             return {"name": name}
 
@@ -97,8 +93,7 @@ def _starlette() -> Any:
         return app
     responses = importlib.import_module("starlette.responses")
     app = importlib.import_module("starlette.applications").Starlette()
-    for path in ("/{name}", "/json/{name}"):
-        app.add_route(path, lambda request: responses.JSONResponse(request.path_params), ["GET", "POST"])
+    app.add_route("/{name}", lambda request: responses.JSONResponse(request.path_params), ["GET", "POST"])
     return app
 
 
