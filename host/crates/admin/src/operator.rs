@@ -53,9 +53,7 @@ impl Caller for Operator<'_> {
     }
 
     fn new_key(&self) -> Arc<str> {
-        let mut key = [0; 16];
-        self.admin.os.entropy.fill(&mut key);
-        hex::encode(key).into()
+        bookshop_call::store::random_key(self.admin.os.entropy.as_ref())
     }
 
     fn dispatch(&self) -> Arc<dyn Dispatch> {

@@ -51,6 +51,13 @@ pub trait Caller: Send {
     fn dispatch(&self) -> Arc<dyn Dispatch>;
 }
 
+/// Returns a unique idempotency key.
+pub fn random_key(entropy: &dyn bookshop_os::Entropy) -> Arc<str> {
+    let mut key = [0; 16];
+    entropy.fill(&mut key);
+    data_encoding::HEXLOWER.encode(&key).into()
+}
+
 /// One page of keys, in byte order.
 #[derive(Debug)]
 pub struct Page {

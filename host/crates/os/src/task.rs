@@ -106,6 +106,12 @@ impl<T> Drop for Task<T> {
     }
 }
 
+/// Whether this thread can spawn tasks. It cannot in the simulator, or while its host shuts down.
+#[must_use]
+pub fn has_runtime() -> bool {
+    tokio::runtime::Handle::try_current().is_ok()
+}
+
 /// Lets every other task that is ready run first.
 pub async fn yield_now() {
     tokio::task::yield_now().await;

@@ -17,6 +17,7 @@ use bookshop_call::scope::Scope;
 use bookshop_config::InstanceMode;
 use bookshop_replica::published::Snapshot;
 use bookshop_replica::transaction::{CallTransaction, Effects, TransactionError};
+use bookshop_runtime::imports::CallState;
 use bookshop_runtime::limits::{CpuMeter, Metered};
 use bookshop_storage::volatile::RetryPermit;
 use bookshop_types::interface::FunctionName;
@@ -77,6 +78,15 @@ pub async fn call(
         });
     };
     let (mut turn, counters) = (None, &version.service.figures.counters);
+    if let (true, [Val::String(request)]) = (version.service.config.is_database(), &*arguments) {
+        // A database's component would only forward the query to the host, so it needs no instance.
+        let meter = CpuMeter::new(Arc::clone(&version.service.os.clock));
+        let query = query_database(&version, invocation.envelope, request, snapshot, dispatch);
+        let response = Box::pin(Metered::new(meter, counters, query)).await;
+        // A failed send means that no caller is waiting.
+        let _ = reply.take().map(|reply| reply.send(vec![response]));
+        return Ok(());
+    }
     for _ in 0..ATTEMPTS_MAX {
         let scope = &invocation.envelope.scope;
         let (idle, meter) = checkout(&version, scope);
@@ -101,6 +111,18 @@ pub async fn call(
         message: format!("other calls changed its state {ATTEMPTS_MAX} times before it was done"),
         maybe_executed: false,
     })
+}
+
+async fn query_database(
+    version: &Version,
+    envelope: Envelope,
+    request: &str,
+    snapshot: Option<Arc<Snapshot>>,
+    dispatch: Arc<dyn Dispatch>,
+) -> Val {
+    let mut state = CallState::new(Arc::clone(&version.service), envelope, dispatch);
+    state.snapshot = snapshot;
+    Val::String(state.serve_database(request).await)
 }
 
 /// Runs a command of a replicated service, with exclusive access to its state. Returns the results

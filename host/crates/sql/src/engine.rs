@@ -6,6 +6,7 @@ use crate::lock;
 use crate::meter::{INLINE_FUEL, Stop, Timer};
 use crate::mutant::Mutant;
 use crate::protocol::Request;
+use crate::rows::EncodedRows;
 use crate::statement::{Access, Runner};
 use crate::transactions::Transactions;
 use crate::types::{Error, Outcome, Statement};
@@ -25,11 +26,6 @@ const SLOW_MAX: usize = 1024;
 const INLINE_REQUEST_BYTES_MAX: usize = 16 << 10;
 /// Maximum blocking threads for the queries of one service. Commands do not wait for these.
 const QUERY_THREADS_MAX: usize = 4;
-
-/// Whether tasks and threads are available. The simulator has none, and runs everything in place.
-pub(crate) fn has_runtime() -> bool {
-    tokio::runtime::Handle::try_current().is_ok()
-}
 
 /// The limits of a request.
 #[derive(Debug, Clone, Copy)]
@@ -67,7 +63,7 @@ pub struct Context {
 #[derive(Debug, Default)]
 pub struct Done {
     /// The outcome of each statement.
-    pub outcomes: Vec<Outcome>,
+    pub outcomes: Vec<Outcome<EncodedRows>>,
     /// The writes that the caller must add to its command.
     pub writes: Vec<Write>,
 }
@@ -148,6 +144,12 @@ impl Engine {
         let hash = hasher.finish();
         let bytes: usize = statements.iter().map(Statement::bytes).sum();
         let work = move |session: &Session<'_>| {
+            // A query's snapshot cannot change, so it needs no transaction.
+            if session.context.limits.writes_bytes.is_none() {
+                let outcomes = Runner::new(session, access).run_all(&statements)?;
+                let writes = Vec::new();
+                return Ok(Done { outcomes, writes });
+            }
             session.control("BEGIN")?;
             let outcomes = match Runner::new(session, access).run_all(&statements) {
                 Err(Error::NeedsWrite) if is_locked => Err(Error::Locked),
@@ -218,7 +220,7 @@ impl Engine {
             });
             (connection, result)
         };
-        if !has_runtime() {
+        if !task::has_runtime() {
             return Ok(work());
         }
         let done = task::blocking(work).await;

@@ -26,6 +26,7 @@ pub mod mutant;
 mod pager;
 pub mod protocol;
 mod read_ahead;
+mod rows;
 mod statement;
 mod transaction;
 mod transactions;
@@ -35,6 +36,7 @@ mod types;
 pub use engine::{Context, Done, Engine, Limits};
 pub use math::register as register_math;
 pub use protocol::{Request, Response};
+pub use rows::EncodedRows;
 pub use types::{Column, Error, Mode, Outcome, Statement, Value};
 
 /// Locks a mutex whose data stays valid if a holder panics.

@@ -4,6 +4,7 @@
 //! more follow. Text is its length and its bytes, and a blob is base64 text. Hosts of different
 //! versions exchange these strings and store responses, so only add new tags.
 
+use crate::rows::EncodedRows;
 use crate::transfer::Load;
 use crate::types::{Column, Error, Mode, Outcome, Statement, Value};
 use data_encoding::BASE64;
@@ -49,7 +50,7 @@ pub enum Request {
 }
 
 /// The outcome of each statement of a request.
-pub type Response = Result<Vec<Outcome>, Error>;
+pub type Response<Rows = Vec<Vec<Value>>> = Result<Vec<Outcome<Rows>>, Error>;
 
 /// A value with an encoding.
 pub trait Encoded: Sized {
@@ -123,10 +124,19 @@ as_number! {
     f64: f64::to_bits, |it| Some(f64::from_bits(it));
 }
 
+pub(crate) fn write_text(text: &str, output: &mut String) {
+    text.len().write(output);
+    output.push_str(text);
+}
+
+pub(crate) fn write_blob(bytes: &[u8], output: &mut String) {
+    BASE64.encode_len(bytes.len()).write(output);
+    BASE64.encode_append(bytes, output);
+}
+
 impl Encoded for String {
     fn write(&self, output: &mut String) {
-        self.len().write(output);
-        output.push_str(self);
+        write_text(self, output);
     }
 
     fn read(input: &mut &str) -> Option<Self> {
@@ -139,8 +149,7 @@ impl Encoded for String {
 
 impl Encoded for Vec<u8> {
     fn write(&self, output: &mut String) {
-        BASE64.encode_len(self.len()).write(output);
-        BASE64.encode_append(self, output);
+        write_blob(self, output);
     }
 
     fn read(input: &mut &str) -> Option<Self> {
@@ -186,6 +195,7 @@ structs! {
     Statement { text parameters names is_script }
     Column { name declared_type }
     Outcome { columns rows affected last_insert_id }
+    Outcome<EncodedRows> { columns rows affected last_insert_id }
 }
 
 /// Encodes enums as a tag and the variant's fields in order.
@@ -229,6 +239,7 @@ enums! {
     }
     Load { 0 Begin { id }, 1 Pages { id first bytes }, 2 Finish { id replace }, 3 Discard { id }, }
     Response { 0 Ok(outcomes), 1 Err(error), }
+    Response<EncodedRows> { 0 Ok(outcomes), 1 Err(error), }
     Error {
         0 Refused { code message },
         1 Busy(message),

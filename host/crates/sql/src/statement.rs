@@ -2,7 +2,8 @@
 
 use crate::connection::Session;
 use crate::lock;
-use crate::types::{Column, Error, Outcome, Statement, Value};
+use crate::rows::EncodedRows;
+use crate::types::{Column, Error, Statement, Value};
 use bookshop_sqlite::without_refusals;
 use rusqlite::fallible_iterator::FallibleIterator;
 use rusqlite::types::ValueRef;
@@ -16,6 +17,8 @@ pub(crate) const RESULT_BYTES_MAX: usize = 16 << 20;
 const STORED_RESULT_BYTES_MAX: usize = 512 << 10;
 /// Longer statements are usually generated and not repeated.
 const CACHED_TEXT_BYTES_MAX: usize = 8 << 10;
+
+type Outcome = crate::types::Outcome<EncodedRows>;
 
 /// What a request may do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -114,14 +117,12 @@ impl<'a> Runner<'a> {
         while let Some(row) = self.explained(rows.next())? {
             if !statement.is_script {
                 let count = row.as_ref().column_count();
-                let mut values = Vec::with_capacity(count);
+                outcome.rows.start_row(count);
                 // Count each value, because a row of `zeroblob`s takes memory only as it is read.
                 for column in 0..count {
-                    let value = value(without_refusals(|| row.get_ref_unwrap(column)));
-                    self.account(value.bytes())?;
-                    values.push(value);
+                    let value = without_refusals(|| row.get_ref_unwrap(column));
+                    self.account(outcome.rows.push(value))?;
                 }
-                outcome.rows.push(values);
             }
         }
         drop(rows);
@@ -208,19 +209,6 @@ fn bind(prepared: &mut rusqlite::Statement<'_>, statement: &Statement) -> Result
         prepared.raw_bind_parameter(index, value)?;
     }
     Ok(())
-}
-
-fn value(column: ValueRef<'_>) -> Value {
-    match column {
-        ValueRef::Null => Value::Null,
-        ValueRef::Integer(number) => Value::Integer(number),
-        ValueRef::Real(number) => Value::Real(number),
-        ValueRef::Text(text) => Value::Text(match str::from_utf8(text) {
-            Ok(text) => text.to_owned(),
-            Err(_) => String::from_utf8_lossy(text).into_owned(),
-        }),
-        ValueRef::Blob(bytes) => Value::Blob(bytes.to_vec()),
-    }
 }
 
 /// Returns the line of the first word at or after the position `start`, skipping comments.

@@ -7,7 +7,8 @@ use crate::connection::{Connection, Session};
 use crate::engine::{Context, Done, Engine};
 use crate::lock;
 use crate::mutant::Mutant;
-use crate::protocol::{Encoded, Response};
+use crate::protocol::Encoded;
+use crate::rows::EncodedRows;
 use crate::statement::{Access, Runner};
 use crate::transactions::Progress;
 use crate::types::{Error, Mode, Statement};
@@ -20,6 +21,8 @@ const READS_BYTES_MAX: usize = 1 << 20;
 
 /// A transaction's ID, and the number of a step.
 type StepId = (u64, u64);
+
+type Response = crate::protocol::Response<EncodedRows>;
 
 impl Engine {
     pub(crate) async fn step(
@@ -64,10 +67,7 @@ impl Engine {
                 progress.reads.push((statements, hash(&response)));
             }
         }
-        let survives = matches!(
-            response,
-            Ok(_) | Err(Error::Refused { .. } | Error::NeedsWrite)
-        );
+        let survives = response.as_ref().err().is_none_or(Error::keeps_transaction);
         if survives && connection.is_in_transaction() {
             progress.sequence += 1;
             self.transactions.put(&context, progress, connection);

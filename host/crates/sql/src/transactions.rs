@@ -4,7 +4,7 @@
 //! other writer can miss its lock, and a cancelled step releases the lock.
 
 use crate::connection::Connection;
-use crate::engine::{Context, has_runtime};
+use crate::engine::Context;
 use crate::lock;
 use crate::types::{Error, Mode, Statement};
 use bookshop_os::task::{self, Task};
@@ -56,7 +56,7 @@ pub(crate) struct Transactions {
 impl Transactions {
     /// Starts the state of a transaction, which is not in the table until it is [put](Self::put).
     pub(crate) fn begin(&self, context: &Context, id: u64, mode: Mode) -> Result<Progress, Error> {
-        if !has_runtime() {
+        if !task::has_runtime() {
             // No task removes expired transactions.
             lock(&self.open).retain(|_, (it, _)| context.os.clock.monotonic() < it.expires_at);
         }
@@ -66,7 +66,7 @@ impl Transactions {
         }
         let expires_at = context.os.clock.monotonic() + context.limits.transaction;
         // Frees the memory and the snapshot of an abandoned transaction.
-        let expiry = has_runtime().then(|| {
+        let expiry = task::has_runtime().then(|| {
             let sleep = context.os.clock.sleep_until(expires_at);
             let open = Arc::downgrade(&self.open);
             task::spawn(async move {

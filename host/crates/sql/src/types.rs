@@ -88,13 +88,13 @@ pub struct Column {
     pub declared_type: String,
 }
 
-/// The result of a statement.
+/// The result of a statement. The engine returns it with [encoded rows](crate::EncodedRows).
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Outcome {
+pub struct Outcome<Rows = Vec<Vec<Value>>> {
     /// The columns.
     pub columns: Vec<Column>,
     /// The rows, each with a value for each column.
-    pub rows: Vec<Vec<Value>>,
+    pub rows: Rows,
     /// The number of inserted, updated or deleted rows.
     pub affected: u64,
     /// The rowid of the transaction's last insert, or 0.
@@ -146,4 +146,12 @@ pub enum Error {
     /// The request writes, but was sent as a read.
     #[error("attempt to write in a read-only query or transaction")]
     NeedsWrite,
+}
+
+impl Error {
+    /// Whether a transaction can continue after a step that failed with this error.
+    #[must_use]
+    pub fn keeps_transaction(&self) -> bool {
+        matches!(self, Self::Refused { .. } | Self::NeedsWrite)
+    }
 }

@@ -61,7 +61,7 @@ impl Database {
         let done = self.engine.handle(self.context(), request).await?;
         self.written = done.writes.len();
         self.view.apply(done.writes);
-        Ok(done.outcomes)
+        Ok(done.outcomes.into_iter().map(Into::into).collect())
     }
 
     /// Runs one statement, and returns its rows or its error as text.

@@ -22,7 +22,7 @@ impl Database {
     async fn load_with(&mut self, step: Load, migrations: Vec<Migration>) -> Response {
         let done = self.engine.load(self.context(), step, migrations).await?;
         self.view.apply(done.writes);
-        Ok(done.outcomes)
+        Ok(done.outcomes.into_iter().map(Into::into).collect())
     }
 
     /// Runs a step, and returns its error as text.

@@ -29,9 +29,7 @@ impl Caller for CallState {
     }
 
     fn new_key(&self) -> Arc<str> {
-        let mut key = [0; 16];
-        self.service.os.entropy.fill(&mut key);
-        hex::encode(key).into()
+        bookshop_call::store::random_key(self.service.os.entropy.as_ref())
     }
 
     fn dispatch(&self) -> Arc<dyn Dispatch> {

@@ -4,7 +4,7 @@
 use bookshop_call::call_error::CallError;
 use bookshop_call::dispatch::{CallLocality, Dispatch, Invocation, ServiceId};
 use bookshop_call::envelope::Envelope;
-use bookshop_call::store::Caller;
+use bookshop_call::store::{Caller, random_key};
 use bookshop_config::builtin::DATABASE_INTERFACE;
 use bookshop_os::{Os, clock, task};
 use bookshop_sql::protocol::Encoded;
@@ -80,15 +80,6 @@ impl Transaction {
             has_key,
         }
     }
-
-    /// Whether a transaction is still open after a step with this response.
-    #[must_use]
-    pub fn survives(response: &Response) -> bool {
-        matches!(
-            response,
-            Ok(_) | Err(Error::Refused { .. } | Error::NeedsWrite)
-        )
-    }
 }
 
 /// One operation on a database. All its calls share one envelope, so the number of attempts does
@@ -158,7 +149,7 @@ impl Database {
     /// Runs statements as the next step of `transaction`.
     ///
     /// # Errors
-    /// See [`Error`] and [`Transaction::survives`].
+    /// See [`Error`] and [`Error::keeps_transaction`].
     pub async fn step(
         &self,
         transaction: &mut Transaction,
@@ -183,14 +174,11 @@ impl Database {
         response.map_err(aborted)
     }
 
-    /// Commits `transaction`, which ends in any case.
+    /// Commits `transaction`, which must have had a step. It ends in any case.
     ///
     /// # Errors
     /// See [`Error`].
     pub async fn commit(&self, transaction: &Transaction) -> Response {
-        if transaction.sequence == 0 {
-            return Ok(Vec::new());
-        }
         if !transaction.may_have_written {
             // Without a key, the commit needs no log entry.
             let request = transaction.commit_request(false);
@@ -210,8 +198,7 @@ impl Database {
 
     /// Like [`rollback`](Self::rollback), for a caller that has ended.
     pub fn rollback_later(mut self, id: u64) {
-        // A host that is shutting down has no runtime.
-        if tokio::runtime::Handle::try_current().is_ok() {
+        if task::has_runtime() {
             self.envelope.deadline = self.os.clock.monotonic() + ROLLBACK_TIME;
             task::spawn(async move { self.rollback(id).await }).release();
         }
@@ -290,9 +277,7 @@ impl Database {
     }
 
     fn new_key(&self) -> Arc<str> {
-        let mut key = [0; 16];
-        self.os.entropy.fill(&mut key);
-        hex::encode(key).into()
+        random_key(self.os.entropy.as_ref())
     }
 }
 

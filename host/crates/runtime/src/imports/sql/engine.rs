@@ -11,7 +11,7 @@ use bookshop_sql::file::{Snapshot, Write};
 use bookshop_sql::migrations::Migration;
 use bookshop_sql::protocol::Encoded;
 use bookshop_sql::transfer::Load;
-use bookshop_sql::{Context, Engine, Error, Limits, Request, Response};
+use bookshop_sql::{Context, EncodedRows, Engine, Error, Limits, Request, Response};
 use std::sync::Arc;
 use std::time::Duration;
 use wasmtime::component::HasSelf;
@@ -73,6 +73,23 @@ impl CallState {
 
     /// Runs a request on the service's database `name`, as part of this call.
     pub(super) async fn run_sql(&mut self, name: &str, request: Request) -> Response {
+        self.run_engine(name, request).await.map(super::convert)
+    }
+
+    /// Responds to an encoded request of `bookshop:database/requests`.
+    pub async fn serve_database(&mut self, request: &str) -> String {
+        let response = match Request::decode(request) {
+            Some(Request::Load(step)) if &*self.envelope.caller == HOST => self.load(step).await,
+            Some(request) => self.run_engine("", request).await,
+            None => Err(Error::Unavailable {
+                message: "the database does not understand the request; upgrade all hosts".into(),
+                maybe_executed: false,
+            }),
+        };
+        response.encode()
+    }
+
+    async fn run_engine(&mut self, name: &str, request: Request) -> Response<EncodedRows> {
         let (context, service) = (self.sql_context(name)?, Arc::clone(&self.service));
         let engine = service.capabilities.get::<Engine>();
         let done = engine.handle(context, request).await?;
@@ -81,7 +98,7 @@ impl CallState {
     }
 
     /// Runs a step of an operator's load, which may apply migrations.
-    async fn load(&mut self, step: Load) -> Response {
+    async fn load(&mut self, step: Load) -> Response<EncodedRows> {
         let (mut context, service) = (self.sql_context("")?, Arc::clone(&self.service));
         context.limits.cpu = service.config.limits.time;
         let engine = service.capabilities.get::<Engine>();
@@ -125,15 +142,7 @@ fn no_state(error: NoState) -> Error {
 
 impl engine::Host for CallState {
     async fn run(&mut self, request: String) -> wasmtime::Result<String> {
-        let response = match Request::decode(&request) {
-            Some(Request::Load(step)) if &*self.envelope.caller == HOST => self.load(step).await,
-            Some(request) => self.run_sql("", request).await,
-            None => Err(Error::Unavailable {
-                message: "the database does not understand the request; upgrade all hosts".into(),
-                maybe_executed: false,
-            }),
-        };
-        Ok(response.encode())
+        Ok(self.serve_database(&request).await)
     }
 
     async fn migrate(&mut self) -> wasmtime::Result<()> {

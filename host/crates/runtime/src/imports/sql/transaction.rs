@@ -75,7 +75,7 @@ impl CallState {
                 database.step(&mut open.transaction, statements).await
             }
         };
-        if Transaction::survives(&response) {
+        if response.as_ref().err().is_none_or(Error::keeps_transaction) {
             self.transactions.0.insert(id, open);
         }
         Ok(response?)
