@@ -47,14 +47,16 @@ impl Bug {
 
     /// Returns the faults to inject together with this bug.
     pub fn faults(self) -> Faults {
-        match self {
-            Self::Host(OLD_PAGES) => Faults::NONE,
-            Self::Host(AnyMutant::Group(mutant)) if mutant.needs_staging() => Faults::ALL,
-            // Staging slows a run down, and exposes none of these.
-            Self::Host(_) | Self::Coordinator(_) => Faults {
-                staging: false,
-                ..Faults::ALL
-            },
+        let group = match self {
+            Self::Host(OLD_PAGES) => return Faults::NONE,
+            Self::Host(AnyMutant::Group(mutant)) => Some(mutant),
+            Self::Host(_) | Self::Coordinator(_) => None,
+        };
+        // Staging and leases slow a run down, and expose only their own bugs.
+        Faults {
+            staging: group.is_some_and(|it| it.needs_staging()),
+            leases: group.is_some_and(|it| it.needs_leases()),
+            ..Faults::ALL
         }
     }
 

@@ -20,8 +20,8 @@ pub struct Options {
     #[arg(long, value_parser = hosts)]
     pub hosts: Option<usize>,
     /// Faults to inject: all, none, or a list of crashes, failed-syncs, full, damage, clock,
-    /// network, pauses, removals, staging. `all` excludes damage, because a host may refuse to
-    /// continue after it. With several hosts, each seed uses a subset.
+    /// network, pauses, removals, staging, leases. `all` excludes damage, because a host may refuse
+    /// to continue after it. With several hosts, each seed uses a subset.
     #[arg(long, default_value = "all", value_parser = faults, value_name = "LIST")]
     pub faults: Faults,
     /// Deliberate bug to inject.
@@ -166,6 +166,7 @@ fn faults(text: &str) -> Result<Faults, String> {
             "pauses" => faults.pauses = true,
             "removals" => faults.removals = true,
             "staging" => faults.staging = true,
+            "leases" => faults.leases = true,
             other => return Err(format!("unknown fault {other:?}")),
         }
     }
@@ -191,6 +192,7 @@ pub fn faults_text(faults: Faults) -> String {
         (faults.pauses, "pauses"),
         (faults.removals, "removals"),
         (faults.staging, "staging"),
+        (faults.leases, "leases"),
     ];
     let names: Vec<&str> = all
         .into_iter()

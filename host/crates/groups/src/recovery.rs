@@ -19,6 +19,7 @@ use bookshop_storage::wal::{self, Log};
 use bookshop_telemetry::{self as telemetry, LogCounters};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::sync::mpsc;
 
 mod error;
@@ -37,6 +38,9 @@ pub const STATE_FOLDER: &str = "state";
 
 /// Maximum checkpoint requests queued behind the running checkpoint.
 const CHECKPOINTS_ASKED_MAX: usize = 16;
+/// The length of a database's read lease. It is a constant because all hosts must agree on it. A new
+/// leader is silent for slightly longer, which must be less than the shortest election timeout.
+const READ_LEASE: Duration = Duration::from_millis(8);
 
 /// Inputs for recovering the groups of a host.
 pub struct Options {
@@ -245,6 +249,7 @@ impl RecoveredReplicas {
         // Other hosts may query before the replica's task runs, and must not conclude that there is
         // no replica.
         self.registry.show(&name, identity.as_ref(), &roster);
+        let database = service.and_then(|it| it.capabilities.sql.database.as_ref());
         let origin = Origin {
             is_empty: is_void || identity.is_none(),
             roster,
@@ -263,6 +268,12 @@ impl RecoveredReplicas {
             timing: Timing {
                 heartbeat: config.cluster.heartbeat_interval,
                 election: config.cluster.election_timeout,
+                lease: database.map_or_else(member::LeasePolicy::default, |it| {
+                    member::LeasePolicy {
+                        length: READ_LEASE,
+                        is_used: it.read_lease,
+                    }
+                }),
             },
         };
         let replicas = replicated.map_or(1, |replicated| replicated.replicas);

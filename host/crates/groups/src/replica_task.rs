@@ -304,10 +304,12 @@ impl ReplicaTask {
             }
             Output::Send { to, message } => self.send(&to, &message),
             Output::ReadReady(number, _) => {
-                if self.publish_at.is_some() {
-                    self.publish();
-                }
+                self.publish_deferred();
                 self.reads.release(number);
+            }
+            Output::Lease(end) => {
+                self.publish_deferred();
+                self.parts.published.grant_lease(end);
             }
             Output::ReadFailed(number) => {
                 self.reads.fail(number);
@@ -366,10 +368,8 @@ impl ReplicaTask {
     }
 
     fn on_role_change(&mut self, standing: RoleStatus) {
-        if self.publish_at.is_some() {
-            // Readers of a sole replica do not request a read index, so publish now.
-            self.publish();
-        }
+        // Readers of a sole replica do not request a read index, so publish now.
+        self.publish_deferred();
         if standing.role != Role::Leader {
             // These results belong to calls made while this replica was the leader.
             self.replies.clear();
@@ -398,11 +398,19 @@ impl ReplicaTask {
         self.parts.published.publish(self.member.group().snapshot());
     }
 
+    fn publish_deferred(&mut self) {
+        if self.publish_at.is_some() {
+            self.publish();
+        }
+    }
+
     /// Handles a new committed state. Publishes immediately if a reader could see the state without
     /// requesting it, and otherwise on the next request. Publishing is deferred because each change
     /// copies the data that it touches in a published state.
     fn publish_lazily(&mut self) {
+        let now = self.parts.os.clock.monotonic();
         let is_seen = self.member.roster().is_alone(self.member.id())
+            || self.parts.published.has_lease(now)
             || self.parts.published.is_watched()
             || self.serves_http();
         if is_seen {
@@ -413,7 +421,7 @@ impl ReplicaTask {
             .published
             .moved(self.member.group().committed().2);
         if self.publish_at.is_none() {
-            self.publish_at = Some(self.now().monotonic + PUBLISHED_WITHIN);
+            self.publish_at = Some(now + PUBLISHED_WITHIN);
         }
     }
 

@@ -30,6 +30,7 @@ mod event_batch;
 mod install;
 mod io;
 mod leadership;
+mod lease;
 mod members;
 mod persistence;
 mod reads;
@@ -37,12 +38,14 @@ mod record;
 
 use event_batch::EventBatch;
 use leadership::TermStart;
+use lease::Lease;
 use persistence::Saves;
 use reads::ReadRequester;
 
 pub use boot::{Boot, Timing, members as roster};
 pub use install::InstallDecision;
 pub use io::{Input, MemberError, Output, Save};
+pub use lease::LeasePolicy;
 pub use members::{Change, ChangeError};
 pub use persistence::LogRetention;
 pub use record::{Record, RecordError, decode as decode_record};
@@ -78,6 +81,7 @@ pub struct Member<C> {
     asked_at: Duration,
     /// Readers whose read index is known but not yet applied.
     reading: Vec<(u64, ReadRequester)>,
+    lease: Lease,
     /// See [`take_marked`](Self::take_marked).
     marked: Option<(u64, View)>,
     /// The snapshot offer whose content is being fetched.
@@ -164,6 +168,9 @@ impl<C: Consensus> Member<C> {
 
     /// Returns the monotonic time by which [`turn`](Self::turn) must be called.
     pub fn next_tick(&mut self, now: ClockReading) -> Duration {
+        if let Some(until) = self.lease.blocked_until() {
+            return until;
+        }
         let engine = match self.broken {
             // The restart is waiting only for pending saves, and their completion arrives as an
             // input.
@@ -183,7 +190,8 @@ impl<C: Consensus> Member<C> {
     /// Whether events are waiting to be delivered to Raft.
     #[must_use]
     pub fn is_waiting(&self) -> bool {
-        self.news.is_urgent() || self.next_question() == Some(Duration::ZERO)
+        self.lease.blocked_until().is_none()
+            && (self.news.is_urgent() || self.next_question() == Some(Duration::ZERO))
     }
 
     /// Handles one input.
@@ -198,7 +206,7 @@ impl<C: Consensus> Member<C> {
     ) -> Result<(), MemberError> {
         match input {
             Input::Group(event) => self.group_step(now, event, outputs)?,
-            Input::Read(caller) => self.read(caller, outputs),
+            Input::Read(caller) => self.read(now, caller, outputs),
             Input::Message(from, message) => self.message(from, message, outputs),
             Input::Persisted(token) => self.persisted(token, outputs),
             Input::PeerLost(host) => self.peer_lost(&host),
@@ -240,6 +248,9 @@ impl<C: Consensus> Member<C> {
         now: ClockReading,
         outputs: &mut Vec<Output>,
     ) -> Result<(), MemberError> {
+        if !self.lease.unblock(now.monotonic) {
+            return Ok(());
+        }
         if let Some(retry) = self.broken {
             if now.monotonic < retry || !self.saves.is_idle() {
                 return Ok(());
@@ -254,7 +265,7 @@ impl<C: Consensus> Member<C> {
         for round in 0..ROUNDS_MAX {
             self.ask(now);
             let is_tick = round == 0 && now.monotonic >= self.engine_tick;
-            if !is_tick && !self.news.is_urgent() {
+            if !is_tick && !self.news.is_urgent() || self.lease.blocked_until().is_some() {
                 break;
             }
             let events = self.news.take();
@@ -312,7 +323,8 @@ impl<C: Consensus> Member<C> {
         self.engine_tick = now
             .monotonic
             .saturating_add(Duration::from_millis(output.next_ms));
-        let mut answers = Vec::new();
+        let (mut answers, first_output) = (Vec::new(), outputs.len());
+        let mut lease = None;
         let before = self.group.committed().2;
         // Capture the state that Raft offers as a snapshot before it advances. Do so only if
         // needed, because while a view is held, each write copies what it touches.
@@ -335,6 +347,7 @@ impl<C: Consensus> Member<C> {
                     self.group_step(now, Event::Refused(index), outputs)?;
                 }
                 wit::Action::ReadReady((question, index)) => {
+                    lease = self.lease.confirm(question).or(lease);
                     let askers = self.asked.remove(&question).unwrap_or_default();
                     self.reading
                         .extend(askers.into_iter().map(|asker| (index, asker)));
@@ -356,10 +369,16 @@ impl<C: Consensus> Member<C> {
         if index > before {
             self.offer_state();
             if !self.has(Mutant::ForgetPublish) {
-                // Queries must see the state before callers get their responses.
-                outputs.push(Output::Group(Action::Publish));
+                // Queries must see the state before callers get their responses. Those under a
+                // lease must also see it before a follower learns that it is committed.
+                let place = match self.lease.is_held(now.monotonic) {
+                    true => first_output,
+                    false => outputs.len(),
+                };
+                outputs.insert(place, Output::Group(Action::Publish));
             }
         }
+        outputs.extend(lease.map(Output::Lease));
         if let Some(index) = applied {
             self.news.applied(index);
         }

@@ -59,11 +59,13 @@ pub enum Mutant {
     ForgetChunks,
     /// The chunks of an abandoned command take effect when they are deleted.
     ApplyAbandoned,
+    /// A new leader commits while an earlier leader still holds a read lease.
+    IgnoreLease,
 }
 
 impl Mutant {
     /// All mutants.
-    pub const ALL: [Self; 28] = [
+    pub const ALL: [Self; 29] = [
         Self::AnswerBeforeCommit,
         Self::FoldUncommitted,
         Self::ForgetSession,
@@ -92,6 +94,7 @@ impl Mutant {
         Self::ServeGiven,
         Self::ForgetChunks,
         Self::ApplyAbandoned,
+        Self::IgnoreLease,
     ];
 
     /// Returns the name used on the command line.
@@ -126,6 +129,7 @@ impl Mutant {
             Self::ServeGiven => "serve-given",
             Self::ForgetChunks => "forget-chunks",
             Self::ApplyAbandoned => "apply-abandoned",
+            Self::IgnoreLease => "ignore-lease",
         }
     }
 
@@ -144,6 +148,12 @@ impl Mutant {
         matches!(self, Self::ForgetChunks | Self::ApplyAbandoned)
     }
 
+    /// Whether the bug shows only when leaders take read leases.
+    #[must_use]
+    pub fn needs_leases(self) -> bool {
+        self == Self::IgnoreLease
+    }
+
     /// Whether the bug shows only with multiple replicas.
     #[must_use]
     pub fn needs_replicas(self) -> bool {
@@ -159,7 +169,8 @@ impl Mutant {
             | Self::AnswerAlone
             | Self::TrustStrangers
             | Self::KeepStaleRun
-            | Self::ApplyAbandoned => true,
+            | Self::ApplyAbandoned
+            | Self::IgnoreLease => true,
             Self::AnswerBeforeCommit
             | Self::FoldUncommitted
             | Self::ForgetSession

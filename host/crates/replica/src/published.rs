@@ -6,7 +6,8 @@ use arc_swap::ArcSwapOption;
 use bookshop_storage::state::View;
 use bookshop_types::slice::Slice;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
 use tokio::sync::watch;
 
 /// The committed state at one moment.
@@ -68,6 +69,8 @@ pub struct PublishedState {
     newest: Arc<ArcSwapOption<Snapshot>>,
     /// Whether a reader took the snapshot without a read index since the last check.
     was_seen: Arc<AtomicBool>,
+    /// The end of the leader's read lease, in microseconds of monotonic time.
+    lease_end_us: Arc<AtomicU64>,
     position: watch::Sender<u64>,
     /// The sum of the positions of all of the service's groups, if it has several.
     sum: Option<watch::Sender<u64>>,
@@ -78,6 +81,7 @@ impl Default for PublishedState {
         Self {
             newest: Arc::default(),
             was_seen: Arc::default(),
+            lease_end_us: Arc::default(),
             position: watch::Sender::new(0),
             sum: None,
         }
@@ -116,11 +120,23 @@ impl PublishedState {
         self.newest.load_full()
     }
 
-    /// Returns the newest snapshot for a reader that obtained a read index, after which the group
-    /// has published a recent enough state.
+    /// Returns the newest snapshot for a reader that obtained a read index or found a lease, after
+    /// which the group has published a recent enough state.
     #[must_use]
     pub fn asked(&self) -> Option<Arc<Snapshot>> {
         self.newest.load_full()
+    }
+
+    /// Lets readers skip the read index until the monotonic time `end`.
+    pub fn grant_lease(&self, end: Duration) {
+        let end_us = u64::try_from(end.as_micros()).unwrap_or(0);
+        self.lease_end_us.store(end_us, Ordering::Release);
+    }
+
+    /// Whether a reader that arrived before the monotonic time `now` may skip the read index.
+    #[must_use]
+    pub fn has_lease(&self, now: Duration) -> bool {
+        now < Duration::from_micros(self.lease_end_us.load(Ordering::Acquire))
     }
 
     /// Whether any reader would see a newer snapshot without a read index: one is waiting for a

@@ -246,6 +246,11 @@ impl Router {
             {
                 return Ok(snapshot);
             }
+            if group.published().has_lease(self.os.clock.monotonic())
+                && let Some(snapshot) = group.published().asked()
+            {
+                return Ok(snapshot);
+            }
             Some(self.undecided(slot)?)
         } else {
             None

@@ -27,6 +27,7 @@ mod host;
 mod install;
 mod invariants;
 mod jobs;
+mod leases;
 mod members;
 mod network;
 mod node;

@@ -44,6 +44,10 @@ const SEGMENT_BYTES: u64 = 64 << 10;
 const TIMING: Timing = Timing {
     heartbeat: Duration::from_millis(60),
     election: Duration::from_millis(300),
+    lease: member::LeasePolicy {
+        length: Duration::ZERO,
+        is_used: false,
+    },
 };
 
 /// The origin of a command.
@@ -288,7 +292,10 @@ impl Node {
             view: View::new(self.store.base(id)?),
             applied,
             records: records.clone(),
-            timing: TIMING,
+            timing: Timing {
+                lease: super::swarm::lease(plan),
+                ..TIMING
+            },
             seed: random.next(),
         };
         let mut outputs = Vec::new();

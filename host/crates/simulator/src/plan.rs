@@ -49,6 +49,8 @@ pub struct Faults {
     pub removals: bool,
     /// Some seeds stage small commands over several entries, as if they were large.
     pub staging: bool,
+    /// In some seeds, leaders serve queries under read leases.
+    pub leases: bool,
 }
 
 impl Faults {
@@ -63,6 +65,7 @@ impl Faults {
         pauses: false,
         removals: false,
         staging: false,
+        leases: false,
     };
 
     /// All faults that a host must survive. Corruption is excluded, since a host only has to detect
@@ -77,6 +80,7 @@ impl Faults {
         pauses: true,
         removals: true,
         staging: true,
+        leases: true,
     };
 }
 

@@ -143,6 +143,12 @@ impl World<'_> {
             }
             Output::Send { to, message } => self.send_peer(host, group, &to, message),
             Output::ReadReady(query, index) => self.read(host, group, query, index),
+            Output::Lease(end) => {
+                if let Some(replica) = self.hosts[host].replica(group) {
+                    replica.published.grant_lease(end);
+                }
+                Ok(())
+            }
             Output::ReadFailed(query) => {
                 self.not_read(host, group, query);
                 Ok(())
@@ -202,7 +208,7 @@ impl World<'_> {
             }
             Action::Publish => {
                 self.hosts[host].publish(group);
-                Ok(())
+                self.check_leases(host, group)
             }
         }
     }

@@ -5,6 +5,8 @@ use super::engine::EngineFaults;
 use super::network::LinkFaults;
 use super::plan::{Faults, Plan};
 use bookshop_os::fake::random::Random;
+use bookshop_replica::member::LeasePolicy;
+use std::time::Duration;
 
 /// The fault rates of one seed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -54,6 +56,15 @@ const PART_DOUBLINGS: u64 = 8;
 pub(crate) fn chunk_bytes(plan: &Plan) -> Option<usize> {
     let mut random = Random::new(plan.seed.rotate_left(32) ^ 1);
     (plan.faults.staging && random.chance(250)).then(|| 48 << random.below(3))
+}
+
+/// Returns the read leases, for the quarter of the seeds that use them. They are longer than in
+/// production, so that elections often happen during one.
+pub(crate) fn lease(plan: &Plan) -> LeasePolicy {
+    let mut random = Random::new(plan.seed.rotate_left(32) ^ 2);
+    let is_used = plan.faults.leases && random.chance(250);
+    let length = Duration::from_millis(if is_used { 10 << random.below(5) } else { 0 });
+    LeasePolicy { length, is_used }
 }
 
 impl Swarm {

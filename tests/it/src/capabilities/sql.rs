@@ -2,6 +2,7 @@
 
 mod failures;
 mod large;
+mod leases;
 mod limits;
 mod migrations;
 mod own_state;

@@ -74,6 +74,12 @@ const KEYS: &[KeyDoc] = &[
         Kind::Path,
         "Directory of numbered SQL files, such as 0001_users.sql. Relative to the cluster file's directory. The database applies each file once, in numeric order.",
     ),
+    KeyDoc::default(
+        "database.NAME.read-lease",
+        Kind::Boolean,
+        "false",
+        "Whether the leader confirms its leadership once per 8 ms instead of for every query. Queries on the leader's host are then several times faster. They still see every acknowledged write, unless that host's monotonic clock stops or runs a tenth slower than another host's.",
+    ),
     KeyDoc::optional("database.NAME.limits", Kind::Table, "Resource limits of the database."),
     KeyDoc::default(
         "database.NAME.limits.storage",
@@ -142,6 +148,8 @@ pub struct Database {
     pub transaction: Duration,
     /// The directory of its migrations, if it has any.
     pub migrations: Option<PathBuf>,
+    /// Whether its leader serves queries under a lease.
+    pub read_lease: bool,
 }
 
 impl ServiceConfig {
@@ -190,6 +198,7 @@ pub(crate) fn read_database(
     database.capabilities.sql.database = Some(Database {
         transaction: limits.duration("transaction"),
         migrations,
+        read_lease: section.boolean("read-lease"),
     });
     limits.finish();
     section.finish();
@@ -209,5 +218,7 @@ fn values(service: &ServiceConfig) -> KeyValues {
     let uses = uses.map(|(name, database)| (format!("databases.{name}"), database.to_string()));
     let migrations = service.migrations();
     let migrations = migrations.map(|path| ("migrations".into(), path.display().to_string()));
-    uses.chain(migrations).collect()
+    let database = service.capabilities.sql.database.as_ref();
+    let lease = database.map(|it| ("read-lease".into(), it.read_lease.to_string()));
+    uses.chain(migrations).chain(lease).collect()
 }

@@ -1,6 +1,7 @@
 //! Starts a replica from its stored state, and restarts it after a Raft failure.
 
 use super::event_batch::EventBatch;
+use super::lease::{Lease, LeasePolicy};
 use super::{Member, MemberError, Output, ReadRequester, Record, Saves, record};
 use crate::consensus::{Consensus, EngineError};
 use crate::group::{self, Group};
@@ -31,6 +32,8 @@ pub struct Timing {
     pub heartbeat: Duration,
     /// The minimum election timeout. The actual timeout is at most twice as long.
     pub election: Duration,
+    /// The read leases.
+    pub lease: LeasePolicy,
 }
 
 impl Timing {
@@ -156,6 +159,7 @@ impl<C: Consensus> Member<C> {
             next_question: 0,
             asked_at: Duration::ZERO,
             reading: Vec::new(),
+            lease: Lease::new(timing.lease),
             marked: None,
             offer: None,
             restarting: None,

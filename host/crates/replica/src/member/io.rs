@@ -10,6 +10,7 @@ use crate::wit;
 use bookshop_config::HostName;
 use bookshop_storage::state::View;
 use bytes::Bytes;
+use std::time::Duration;
 
 /// An input to a replica.
 pub enum Input {
@@ -61,6 +62,9 @@ pub enum Output {
     },
     /// The caller's number and its read index. The state at that index is already published.
     ReadReady(u64, u64),
+    /// Until this monotonic time, the published state is recent enough for every query. The driver
+    /// must not defer publishing meanwhile.
+    Lease(Duration),
     /// The read index is unavailable. The caller may retry.
     ReadFailed(u64),
     /// Fetch and install the snapshot that a leader offers, then report [`Input::Installed`] or

@@ -30,6 +30,7 @@ impl<C: Consensus> Member<C> {
         self.standing = standing;
         if led && !(leads && is_same) {
             self.term_start = TermStart::NotLeader;
+            self.lease.step_down();
             self.successor = None;
             self.is_handing = false;
             // Update this first, because a redirected caller looks here for the new leader.
@@ -39,6 +40,9 @@ impl<C: Consensus> Member<C> {
         }
         if leads && !(led && is_same) {
             self.term_start = TermStart::Unknown;
+            if !self.has(Mutant::IgnoreLease) {
+                self.lease.elected(now.monotonic);
+            }
         }
         Ok(())
     }

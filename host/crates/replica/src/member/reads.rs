@@ -39,9 +39,10 @@ impl ReadRequester {
 }
 
 impl<C: Consensus> Member<C> {
-    pub(super) fn read(&mut self, caller: u64, outputs: &mut Vec<Output>) {
+    pub(super) fn read(&mut self, now: ClockReading, caller: u64, outputs: &mut Vec<Output>) {
         let waiting = self.asking.len() + self.reading.len();
-        if self.has(Mutant::ReadLocally) || self.told.serves && self.roster.is_alone(self.id()) {
+        let is_alone = self.told.serves && self.roster.is_alone(self.id());
+        if is_alone || self.lease.is_held(now.monotonic) || self.has(Mutant::ReadLocally) {
             outputs.push(Output::ReadReady(caller, self.group.committed().2));
         } else if waiting >= READS_MAX || self.broken.is_some() {
             outputs.push(Output::ReadFailed(caller));
@@ -70,6 +71,9 @@ impl<C: Consensus> Member<C> {
             let callers = mem::take(&mut self.asking);
             self.asked.insert(self.next_question, callers);
             self.news.push(wit::Event::Read(self.next_question));
+            if self.group.leads() {
+                self.lease.request(self.next_question, now.monotonic);
+            }
         }
     }
 
