@@ -43,6 +43,7 @@ pub mod shop_client;
 pub mod sockets;
 pub mod spread;
 pub mod sql;
+pub mod sql_client;
 pub mod sql_host;
 pub mod sql_peers;
 pub mod sql_table;

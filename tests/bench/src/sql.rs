@@ -23,6 +23,7 @@ const CASES: [(&str, Work, usize); 6] = [
 
 const HOST: &str = "host";
 const LARGER: &str = "host, 10 × the rows";
+const UNLEASED: &str = "host, without read-lease";
 const PLAIN: &str = "plain SQLite";
 const DQLITE: &str = "dqlite";
 const DQLITE_QUEUED: &str = "dqlite, clients take turns";
@@ -47,7 +48,7 @@ impl Goal {
 
 /// The systems under measurement, which all hold the same table.
 struct Systems {
-    tables: [Table; 2],
+    tables: [Table; 3],
     databases: Databases,
     plain: Plain,
     dqlite: Option<Dqlite>,
@@ -71,6 +72,9 @@ impl Systems {
             return Ok(loads);
         }
         loads.push((LARGER, host(self.tables[1])?));
+        if work == Work::Get {
+            loads.push((UNLEASED, host(self.tables[2])?));
+        }
         if let Some(dqlite) = &self.dqlite {
             loads.push((DQLITE, dqlite.load(work, clients, clients, scale)?));
             if clients > 1 {
@@ -89,9 +93,15 @@ impl Systems {
 /// The fixture is not built, a system does not start, or an operation fails.
 pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
     let rows = u64::from(scale.amount(ROWS));
-    let tables = [("small", rows), ("large", 10 * rows)].map(|(name, rows)| Table {
+    let tables = [
+        ("small", 1, true),
+        ("large", 10, true),
+        ("unleased", 1, false),
+    ];
+    let tables = tables.map(|(name, factor, has_lease)| Table {
         name,
-        rows,
+        rows: factor * rows,
+        has_lease,
         value_bytes: VALUE_BYTES,
     });
     let dqlite = Dqlite::is_installed().then(|| Dqlite::start(tables[0]));
@@ -123,6 +133,8 @@ pub fn measure(scale: &Scale, report: &mut Report) -> Outcome {
             Some(load.rate)
         };
         let host = rate(HOST).ok_or("there must be at least one round")?;
+        // This row has no goal.
+        rate(UNLEASED);
         let mut add = |goal: Goal, how: &str, ratio: Option<f64>| {
             goals.extend(ratio.map(|ratio| goal.row(format!("{what}: {how}"), clients, ratio)));
         };
@@ -158,6 +170,7 @@ pub fn memory(scale: &Scale, report: &mut Report) -> Outcome {
         name: "huge",
         rows: u64::from(scale.amount(scale.amount(1 << 20))),
         value_bytes: 900,
+        has_lease: true,
     };
     let databases = Databases::start(scale, &[table])?;
     for (work, clients) in [(Work::Aggregate, 1), (Work::Get, 64), (Work::Insert, 64)] {

@@ -4,15 +4,14 @@ use crate::cluster::Cluster;
 use crate::cluster_file::{ClusterFile, Draft};
 use crate::replicas_host::{HOSTS, Hosts};
 use crate::scale::Scale;
+use crate::sql_client::{self, Exchange};
 use crate::sql_table::{SCHEMA, Table, Work};
-use crate::state_host::good;
-use crate::state_load::{self, CONNECTIONS, Load};
+use crate::state_load::Load;
 use crate::{Outcome, paths};
-use bookshop_host::client::{CallOptions, Client, Val};
+use bookshop_host::client::{CallOptions, Client};
 use bookshop_os::{Os, task};
 use serde_json::{Value, json};
 use std::net::SocketAddr;
-use std::sync::Arc;
 
 /// Running hosts with one database and one application for each table.
 pub struct Databases {
@@ -31,9 +30,12 @@ impl Databases {
         let mut text = "[cluster]\nname = \"replicas\"\n".to_owned();
         text.extend(HOSTS.map(|host| format!("[[host]]\nname = {host:?}\n")));
         let wasm = paths::guest("fixture-sql")?;
-        for Table { name, .. } in tables {
+        for Table {
+            name, has_lease, ..
+        } in tables
+        {
             text += &format!(
-                "[database.{name}]\nreplicas = 3\nlimits = {{ storage = \"4GiB\" }}\n[service.{name}-app]\nwasm = {wasm:?}\ndatabases = {{ default = {name:?} }}\nlimits = {{ time = \"60s\" }}\n"
+                "[database.{name}]\nreplicas = 3\nread-lease = {has_lease}\nlimits = {{ storage = \"4GiB\" }}\n[service.{name}-app]\nwasm = {wasm:?}\ndatabases = {{ default = {name:?} }}\nlimits = {{ time = \"60s\" }}\n"
             );
         }
         let file = Draft::of(&text)?.pooled().write()?;
@@ -91,53 +93,39 @@ impl Databases {
         clients: usize,
         scale: &Scale,
     ) -> Outcome<Load> {
-        let pids = self.hosts.pids()?;
-        let name = match work {
+        let server = (api, &self.hosts.pids()?[..]);
+        sql_client::load(Fixture(table, work), server, (clients, clients), scale)
+    }
+}
+
+/// A call of the `sql` fixture, in JSON.
+#[derive(Clone, Copy)]
+struct Fixture(Table, Work);
+
+impl Exchange for Fixture {
+    fn request(self, number: u64) -> (&'static str, String, String) {
+        let Self(table, work) = self;
+        let function = match work {
             Work::Insert => "insert",
             Work::Get => "get",
             Work::Scan => "scan",
             Work::Aggregate => "aggregate",
         };
-        task::runtime()?.block_on(async {
-            let mut functions = Vec::new();
-            for _ in 0..CONNECTIONS.min(clients) {
-                let client = Client::connect(api, &Os::real()).await?;
-                functions.push(Arc::new(
-                    client
-                        .function(&format!("{}-app", table.name), name)
-                        .await?,
-                ));
-            }
-            let operations = functions.into_iter().cycle().take(clients).map(|function| {
-                move |number| {
-                    let function = Arc::clone(&function);
-                    async move {
-                        let arguments: Vec<_> = table
-                            .arguments(work, number)
-                            .into_iter()
-                            .map(Val::String)
-                            .collect();
-                        let results = function.call(&arguments, &CallOptions::default()).await?;
-                        check(&table, work, good(&results)?)
-                    }
-                }
-            });
-            state_load::closed_loop(
-                operations.collect(),
-                &pids,
-                scale.warm_up / 4,
-                scale.in_process_run,
-            )
-            .await
-        })
+        let path = format!("/call/{}-app/{function}", table.name);
+        let arguments = Value::from(table.arguments(work, number));
+        ("POST", path, arguments.to_string())
     }
-}
 
-/// Checks that a call did the work that is being measured.
-fn check(table: &Table, work: Work, result: Option<&Val>) -> Outcome {
-    match (work, result) {
-        (Work::Insert, None) | (Work::Get, Some(Val::Option(Some(_)))) => Ok(()),
-        (Work::Scan | Work::Aggregate, Some(Val::S64(bytes))) => table.check_scan(*bytes),
-        _ => Err(format!("{work:?} returned {result:?}").into()),
+    fn is_done(self, body: &str) -> Outcome<bool> {
+        let Self(table, work) = self;
+        let response: Value = serde_json::from_str(body)?;
+        match (work, response["result"].get("ok")) {
+            (Work::Insert, Some(Value::Null)) | (Work::Get, Some(Value::String(_))) => {}
+            (Work::Scan | Work::Aggregate, Some(Value::Number(bytes))) => {
+                table.check_scan(bytes.as_i64().unwrap_or(-1))?;
+            }
+            _ => return Err(format!("{work:?} returned {body}").into()),
+        }
+        Ok(true)
     }
 }

@@ -3,21 +3,16 @@
 use crate::cluster_file::free_addresses;
 use crate::replicas_peers::Servers;
 use crate::scale::Scale;
+use crate::sql_client::{self, Exchange};
 use crate::sql_table::{SCHEMA, Table, Work};
 use crate::state_load::{self, Load};
 use crate::{Outcome, paths};
 use bookshop_os::task;
-use http_body_util::{BodyExt, Full};
-use hyper::body::Bytes;
-use hyper::client::conn::http1::{SendRequest, handshake};
-use hyper::{Request, header};
-use hyper_util::rt::TokioIo;
 use rusqlite::{Connection, params_from_iter};
 use std::net::SocketAddr;
 use std::process::Command;
 use std::sync::Arc;
-use tokio::net::TcpStream;
-use tokio::sync::{Mutex, Semaphore};
+use tokio::sync::Mutex;
 
 const NODES: usize = 3;
 /// The database that `dqlite-demo` uses.
@@ -100,48 +95,31 @@ impl Dqlite {
         let leader: SocketAddr = self.shell(".leader")?.trim().parse()?;
         let place = self.nodes.iter().position(|node| *node == leader);
         let api = self.apis[place.ok_or("dqlite's leader is not one of its nodes")?];
-        let (table, permits) = (self.table, Arc::new(Semaphore::new(in_flight)));
-        task::runtime()?.block_on(async {
-            let mut operations = Vec::new();
-            for _ in 0..clients {
-                let stream = TcpStream::connect(api).await?;
-                stream.set_nodelay(true)?;
-                let (sender, connection) = handshake(TokioIo::new(stream)).await?;
-                tokio::spawn(connection);
-                let shared = Arc::new((Mutex::new(sender), Arc::clone(&permits)));
-                operations.push(move |number| {
-                    let shared = Arc::clone(&shared);
-                    async move {
-                        let _permit = shared.1.acquire().await?;
-                        let mut sender = shared.0.lock().await;
-                        request(&mut sender, &table.arguments(work, number)).await
-                    }
-                });
-            }
-            let pids = self.servers.pids();
-            state_load::closed_loop(operations, &pids, scale.warm_up / 4, scale.in_process_run)
-                .await
-        })
+        let server = (api, &self.servers.pids()[..]);
+        sql_client::load(Demo(self.table, work), server, (clients, in_flight), scale)
     }
 }
 
-/// Reads a key, or writes it if `arguments` also has a value.
-async fn request(sender: &mut SendRequest<Full<Bytes>>, arguments: &[String]) -> Outcome {
-    let value = arguments.get(1);
-    loop {
-        let request = Request::builder()
-            .method(if value.is_some() { "PUT" } else { "GET" })
-            .uri(format!("/{}", arguments[0]))
-            .header(header::HOST, "dqlite")
-            .body(Full::from(value.cloned().unwrap_or_default()))?;
-        sender.ready().await?;
-        let body = sender.send_request(request).await?.into_body();
-        let body = body.collect().await?.to_bytes();
+/// An operation of `dqlite-demo`.
+#[derive(Clone, Copy)]
+struct Demo(Table, Work);
+
+impl Exchange for Demo {
+    fn request(self, number: u64) -> (&'static str, String, String) {
+        let mut arguments = self.0.arguments(self.1, number).into_iter();
+        let path = format!("/{}", arguments.next().unwrap_or_default());
+        match arguments.next() {
+            Some(value) => ("PUT", path, value),
+            None => ("GET", path, String::new()),
+        }
+    }
+
+    fn is_done(self, body: &str) -> Outcome<bool> {
         // The application reports errors in the body, with status 200.
-        match std::str::from_utf8(&body)?.strip_prefix("Error") {
-            None => return Ok(()),
-            Some(error) if error.contains("database is locked") => {}
-            Some(error) => return Err(format!("dqlite{error}").into()),
+        match body.strip_prefix("Error") {
+            None => Ok(true),
+            Some(error) if error.contains("database is locked") => Ok(false),
+            Some(error) => Err(format!("dqlite{error}").into()),
         }
     }
 }

@@ -31,6 +31,8 @@ pub struct Table {
     pub rows: u64,
     /// The size of each value.
     pub value_bytes: u64,
+    /// The `read-lease` setting of its database.
+    pub has_lease: bool,
 }
 
 impl Table {
