@@ -19,6 +19,8 @@ const OTHER_THREADS: u64 = 3;
 const RESERVED_SHARE_MAX: u64 = 2;
 /// Clients of `api` get 1/`API_SHARE` of the connection slots.
 const API_SHARE: u64 = 4;
+/// Maximum connections of each kind per serving thread. One takes about ten kilobytes.
+const PER_THREAD_MAX: usize = 16 << 10;
 /// Below this many HTTP slots, the host logs a warning.
 const FEW: u64 = 1_000;
 
@@ -41,7 +43,10 @@ impl FdBudget {
         let for_peers = peers * PER_THREAD_AND_PEER * (threads as u64 + OTHER_THREADS);
         let reserved = (OWN_FILES + for_peers).min(open_files / RESERVED_SHARE_MAX);
         let places = open_files - reserved;
-        let count = |places: u64| usize::try_from(places).unwrap_or(usize::MAX).max(1);
+        let count = |places: u64| {
+            let places = usize::try_from(places).unwrap_or(usize::MAX);
+            places.min(threads * PER_THREAD_MAX).max(1)
+        };
         Self {
             http: count(places - places / API_SHARE),
             api: count(places / API_SHARE),
@@ -94,5 +99,10 @@ mod tests {
         check(3, 2, 20_000, (14_811, 4_937));
         check(3, 2, 64, (24, 8));
         check(1, 1, 0, (1, 1));
+    }
+
+    #[test]
+    fn threads_bound_the_connections_if_descriptors_do_not() {
+        check(3, 2, 1 << 20, (32_768, 32_768));
     }
 }

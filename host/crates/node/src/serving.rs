@@ -23,9 +23,6 @@ use tokio::sync::{mpsc, watch};
 
 /// Maximum connections queued for a thread.
 const HANDOVER_MAX: usize = 64;
-/// Maximum concurrent connections per thread. Further ones are closed immediately, which their
-/// clients see. A connection takes on the order of ten kilobytes.
-const CONNECTIONS_MAX: usize = 16 << 10;
 /// How often a stopping thread checks for calls that are still running after their response.
 const REST_POLL: Duration = Duration::from_millis(5);
 
@@ -100,9 +97,7 @@ async fn serve(
     while let Some(handover) = connections.recv().await {
         // The conversion only fails when the process has no file descriptors left; the client sees
         // a closed connection.
-        if open.has_room(CONNECTIONS_MAX)
-            && let Ok(stream) = TcpStream::from_std(handover.stream)
-        {
+        if let Ok(stream) = TcpStream::from_std(handover.stream) {
             let ConnectionHandoff { entrance, seat, .. } = handover;
             let connection = Arc::clone(&doors).connection(entrance, stream, seat, stop.clone());
             open.spawn(connection);
