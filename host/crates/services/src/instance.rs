@@ -28,6 +28,9 @@ use wasmtime::{Store, Trap, UpdateDeadline};
 
 /// Epoch ticks after which a guest yields. One tick is about a millisecond.
 const YIELD_TICKS: u64 = 1;
+/// The same for a call's first yield. The first tick can come at once, and a short call that yields
+/// loses its CPU caches to the next one.
+const FIRST_YIELD_TICKS: u64 = 2;
 /// Host memory that one byte of a guest's list may occupy while it passes between two stores as a
 /// dynamic wasmtime value.
 const VALUE_BYTES_PER_GUEST_BYTE: usize = size_of::<Val>();
@@ -142,7 +145,7 @@ impl Instance {
         state.effects = None;
         state.answering = None;
         state.memory.is_exhausted = false;
-        self.store.set_epoch_deadline(YIELD_TICKS);
+        self.store.set_epoch_deadline(FIRST_YIELD_TICKS);
     }
 
     /// Releases the request scope. The scope holds this instance, so they would otherwise keep each
@@ -318,7 +321,7 @@ pub fn store(
             .saturating_mul(VALUE_BYTES_PER_GUEST_BYTE)
             .saturating_add(VALUE_BYTES_BASE),
     );
-    store.set_epoch_deadline(YIELD_TICKS);
+    store.set_epoch_deadline(FIRST_YIELD_TICKS);
     store.epoch_deadline_callback(move |_| {
         if let Some((budget, cpu)) = &budget
             && cpu.used() > *budget

@@ -23,6 +23,7 @@ use bookshop_storage::volatile::RetryPermit;
 use bookshop_types::interface::FunctionName;
 use bookshop_values::payload::Body;
 use std::sync::{Arc, Mutex, PoisonError};
+use std::thread::{self, ThreadId};
 use tokio::sync::oneshot;
 use wasmtime::component::Val;
 
@@ -34,18 +35,23 @@ const REQUEST_CALLS_MAX: u32 = 64;
 
 /// The idle instances of one version. There are at most as many as the service's concurrency limit.
 #[derive(Default)]
-pub struct IdleInstances(Mutex<Vec<Instance>>);
+pub struct IdleInstances(Mutex<Vec<(ThreadId, Instance)>>);
 
 impl IdleInstances {
+    /// Takes the instance that this thread used last, because its core has that memory cached.
     fn take(&self) -> Option<Instance> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).pop()
+        let own = thread::current().id();
+        let mut idle = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let found = idle.iter().rposition(|(thread, _)| *thread == own);
+        // Otherwise take the oldest, which another thread is least likely to want.
+        (!idle.is_empty()).then(|| idle.remove(found.unwrap_or(0)).1)
     }
 
     fn give(&self, instance: Instance) {
         self.0
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
-            .push(instance);
+            .push((thread::current().id(), instance));
     }
 
     /// Drops all idle instances.
