@@ -143,6 +143,7 @@ fn main() {
         root: root.to_owned(),
         output,
     };
+    builder.share_build_dependencies();
     for embedded in &EMBEDDED {
         builder.build(embedded.package, embedded.target, embedded.file);
     }
@@ -180,6 +181,28 @@ struct Builder {
 }
 
 impl Builder {
+    /// Returns the nested cargo's target directory, a sibling of the output directories. Clippy and
+    /// each feature set get a separate output directory, and would otherwise repeat the build.
+    fn target_directory(&self) -> PathBuf {
+        self.output.join("../../bookshop-embedded")
+    }
+
+    /// Links the nested build's directory of native dependencies to the one that the workspace's
+    /// other components use, so that wit-bindgen compiles once. The WebAssembly dependencies stay
+    /// separate, because their flags differ. A failure only costs time, so it is ignored.
+    #[allow(
+        clippy::disallowed_methods,
+        reason = "build scripts do not run on a host and write their own output"
+    )]
+    fn share_build_dependencies(&self) {
+        let nested = self.target_directory();
+        // The nested directory is `target/release/build/bookshop-embedded`.
+        let shared = Path::new("../../..").join(PROFILE);
+        let _ = std::fs::create_dir_all(&nested)
+            .and_then(|()| std::fs::create_dir_all(nested.join(&shared)))
+            .and_then(|()| std::os::unix::fs::symlink(shared, nested.join(PROFILE)));
+    }
+
     /// Builds the demo components, and generates `demos.rs`, which embeds them and their cluster
     /// files as constants.
     #[allow(
@@ -218,9 +241,7 @@ impl Builder {
     )]
     fn build(&self, package: &str, target: &str, file: &str) {
         add_target(&self.rustc, target, &self.root);
-        // Use a sibling of the output directories. Clippy and each feature set get a separate
-        // output directory, and would otherwise repeat the build.
-        let folder = self.output.join("../../bookshop-embedded");
+        let folder = self.target_directory();
         let mut cargo = Command::new(&self.cargo);
         for (name, _) in std::env::vars_os() {
             let is_outer = |outer: &&str| name.to_string_lossy().starts_with(*outer);

@@ -20,9 +20,13 @@ const BUILD_PATIENCE: Duration = Duration::from_secs(300);
 fn workspace(text: &str, file: &Path) -> (PathBuf, PathBuf) {
     let folder = file.with_file_name("workspace");
     let (source, repository) = (folder.join("shelf"), paths::repository());
-    for new in ["config", "shelf/src", "shelf/wit"] {
+    for new in ["config", "shelf/src", "shelf/wit", "target"] {
         std::fs::create_dir_all(folder.join(new)).expect("failed to create the directory");
     }
+    // Reuse the guests' native build dependencies, which take most of a minute to compile.
+    let native = paths::target().join("component");
+    std::os::unix::fs::symlink(native, folder.join("target/component"))
+        .expect("failed to create the symlink");
     for copied in ["Cargo.toml", "src/lib.rs", "wit/shelf.wit"] {
         let from = repository.join("tests/fixtures/shelf").join(copied);
         std::fs::copy(from, source.join(copied)).expect("failed to copy the fixture");
