@@ -7,6 +7,7 @@
 mod beside;
 mod features;
 mod finished;
+mod lints;
 mod profile;
 mod steps;
 

@@ -1,6 +1,6 @@
 //! The steps of `cargo xtask test`.
 
-use super::{Extent, Profile, features};
+use super::{Extent, Profile, features, lints};
 use crate::command::{Stream, cargo, output, succeeds, watch};
 use crate::totals::Totals;
 use crate::workspace::{PROGRAM, Workspace};
@@ -146,11 +146,9 @@ impl Step {
             )?),
             Self::Lints => {
                 let mut is_clean = true;
-                for packages in [engine, rest] {
-                    let mut clippy =
-                        profile.cargo(&["clippy", "--release", "--all-targets"], &packages);
-                    clippy.args(["--", "--deny", "warnings"]);
-                    is_clean &= succeeds(clippy)?;
+                // The selections that the tests use, so that both get the same features.
+                for packages in [crates, hosts, rest] {
+                    is_clean &= lints::run(&profile, &packages)?;
                 }
                 check(is_clean)
             }
