@@ -5,6 +5,7 @@
 
 import assert from "node:assert/strict";
 import { mkdir } from "node:fs/promises";
+import { after } from "node:test";
 import { fileURLToPath } from "node:url";
 import { chromium } from "playwright-core";
 
@@ -17,6 +18,14 @@ const PATIENCE_MS = 15_000;
 export const DESKTOP = { viewport: { width: 1280, height: 900 } };
 export const PHONE = { viewport: { width: 360, height: 740 }, hasTouch: true, isMobile: true, deviceScaleFactor: 2 };
 
+// The tests of one file share a browser, because starting it takes longer than most tests.
+const browser = await chromium.launch({
+  executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium",
+  // Chromium's sandbox does not work as root, and the page under test is trusted.
+  args: process.getuid?.() === 0 ? ["--no-sandbox"] : [],
+});
+after(() => browser.close());
+
 /** Runs `visit` on the shop's page. */
 export const visit = (options, visit) =>
   visitAt(url, options, async (page) => {
@@ -25,17 +34,13 @@ export const visit = (options, visit) =>
   });
 
 /**
- * Runs `visit` on a page in a new browser. Fails if the page logs an error that does not match
- * `expected`, or sends a request to another origin.
+ * Runs `visit` on a page with no cookies, storage or cache. Fails if the page logs an error that
+ * does not match `expected`, or sends a request to another origin.
  */
 export async function visitAt(address, options, visit, expected = /$^/) {
-  const browser = await chromium.launch({
-    executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium",
-    // Chromium's sandbox does not work as root, and the page under test is trusted.
-    args: process.getuid?.() === 0 ? ["--no-sandbox"] : [],
-  });
+  const context = await browser.newContext(options);
   try {
-    const page = await browser.newPage(options);
+    const page = await context.newPage();
     page.setDefaultTimeout(PATIENCE_MS);
     const complaints = [];
     page.on("pageerror", (error) => complaints.push(String(error)));
@@ -45,7 +50,7 @@ export async function visitAt(address, options, visit, expected = /$^/) {
     await visit(page);
     assert.deepEqual(complaints, []);
   } finally {
-    await browser.close();
+    await context.close();
   }
 }
 

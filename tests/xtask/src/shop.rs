@@ -48,6 +48,7 @@ impl Shop {
         fs::create_dir_all(&folder).context("cannot create a directory for the shop")?;
         let data = folder.join("data");
         forget(&data).context("cannot clear the shop's data directory")?;
+        share_compiled(&target, &data).context("cannot link the shop's compiled code")?;
         let (cluster, [address, api], admins) = on_free_ports(root, name)?;
         let log = folder.join("log");
         let output = File::create(&log).context("cannot create the shop's log")?;
@@ -146,6 +147,18 @@ fn forget(data: &Path) -> std::io::Result<()> {
         }
     }
     Ok(())
+}
+
+/// Links a data directory to the compiled components of the integration tests, unless it has its
+/// own.
+fn share_compiled(target: &Path, data: &Path) -> std::io::Result<()> {
+    let (shared, link) = (target.join("it-data/compiled"), data.join("compiled"));
+    fs::create_dir_all(&shared)?;
+    fs::create_dir_all(data)?;
+    if link.exists() {
+        return Ok(());
+    }
+    std::os::unix::fs::symlink(shared, link)
 }
 
 /// Writes the shop's cluster file with free ports. Returns its path, the first host's HTTP and API

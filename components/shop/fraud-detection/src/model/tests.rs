@@ -165,6 +165,10 @@ fn nothing_but_insistence_is_no_fraud() {
 }
 
 #[test]
+#[cfg_attr(
+    feature = "version-2",
+    ignore = "slow, and version 1 runs it on both models"
+)]
 fn a_suspicious_sign_never_lowers_the_score() {
     let check = |before: &Signals<'_>, after: Signals<'_>| {
         for (before_score, after_score) in scores(before).into_iter().zip(scores(&after)) {
