@@ -2,7 +2,7 @@
 
 use super::frame;
 use bookshop_replica::network::ReplicaLane;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::Notify;
@@ -13,6 +13,9 @@ use tokio::sync::Notify;
 const WAITING_BYTES_MAX: [usize; 2] = [40 << 20, 2 << 20];
 /// A buffer that grew beyond this size is freed after use.
 const SPARE_BYTES_MAX: usize = 1 << 20;
+/// Maximum size of a batch of several frames. One buffer that grows to megabytes is copied
+/// repeatedly, and the allocator cannot reuse the blocks that it leaves behind.
+const BATCH_BYTES_MAX: usize = 256 << 10;
 
 /// The queued frames of one lane to one peer.
 pub(super) struct Queue {
@@ -25,7 +28,9 @@ pub(super) struct Queue {
 struct QueueState {
     /// Whether a connection exists. Without one, messages are dropped.
     is_open: bool,
-    /// The next batch.
+    /// Batches that have no room for more frames, oldest first.
+    full: VecDeque<Vec<u8>>,
+    /// The batch after those.
     ready: Vec<u8>,
     under_way_bytes: usize,
     /// Frames with an injected delay, keyed by due time and arrival order.
@@ -77,6 +82,10 @@ impl Queue {
             return Err(QueueFull { is_news });
         }
         let Some(due) = due else {
+            if !waiting.ready.is_empty() && waiting.ready.len() + bytes > BATCH_BYTES_MAX {
+                let full = std::mem::take(&mut waiting.ready);
+                waiting.full.push_back(full);
+            }
             // Drop a message that the receiver would reject as too long. Raft's own size limits
             // deal with that case.
             let _ = frame::put_message(&mut waiting.ready, service, message, self.lane);
@@ -96,8 +105,8 @@ impl Queue {
         Ok(())
     }
 
-    /// Takes the frames that are due at `now`. `spare` is the previous buffer, whose contents no
-    /// longer count as in flight.
+    /// Takes the next frames that are due at `now`. `spare` is the previous buffer, whose contents
+    /// no longer count as in flight.
     pub(super) fn take(&self, now: Duration, mut spare: Vec<u8>) -> Batch {
         spare.clear();
         if spare.capacity() > SPARE_BYTES_MAX {
@@ -112,7 +121,8 @@ impl Queue {
             waiting.delayed_bytes -= frame.len();
             waiting.ready.extend_from_slice(&frame);
         }
-        let bytes = std::mem::replace(&mut waiting.ready, spare);
+        let full = waiting.full.pop_front();
+        let bytes = full.unwrap_or_else(|| std::mem::replace(&mut waiting.ready, spare));
         waiting.under_way_bytes = bytes.len();
         if waiting.bytes() == 0 {
             waiting.is_full_reported = false;
@@ -144,7 +154,8 @@ impl Queue {
 
 impl QueueState {
     fn bytes(&self) -> usize {
-        self.ready.len() + self.under_way_bytes + self.delayed_bytes
+        let full_bytes: usize = self.full.iter().map(Vec::len).sum();
+        full_bytes + self.ready.len() + self.under_way_bytes + self.delayed_bytes
     }
 }
 
@@ -181,6 +192,18 @@ mod tests {
         }
         assert_eq!(taken(&queue, 0), (frames(&[b"a", b"b", b"c"]), None));
         assert_eq!(taken(&queue, 0), (Vec::new(), None));
+    }
+
+    #[test]
+    fn a_long_queue_leaves_in_order_in_small_batches() {
+        let queue = open();
+        let messages: Vec<Vec<u8>> = (0..7).map(|number| vec![number; 60 << 10]).collect();
+        let messages: Vec<&[u8]> = messages.iter().map(Vec::as_slice).collect();
+        for message in &messages {
+            assert_eq!(queue.push("orders", message, None), Ok(()));
+        }
+        assert!(taken(&queue, 0).0 == frames(&messages[..4]));
+        assert!(taken(&queue, 0).0 == frames(&messages[4..]));
     }
 
     #[test]
@@ -228,7 +251,8 @@ mod tests {
         let batch = queue.take(Duration::ZERO, Vec::new());
         let again = queue.push("orders", &message, None);
         assert_eq!(again, Err(QueueFull { is_news: false }));
-        assert!(queue.take(Duration::ZERO, batch.bytes).bytes.is_empty());
+        assert!(!batch.bytes.is_empty());
+        while !taken(&queue, 0).0.is_empty() {}
         assert_eq!(queue.push("orders", &message, None), Ok(()));
     }
 }
