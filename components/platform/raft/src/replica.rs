@@ -22,6 +22,8 @@ use std::collections::BTreeMap;
 const MESSAGE_BYTES_MAX: u64 = 1 << 20;
 /// Maximum number of unacknowledged append messages per follower.
 const INFLIGHT_MAX: usize = 256;
+/// The same for a follower that is catching up. Its messages are full, and both hosts buffer them.
+const CATCH_UP_INFLIGHT_MAX: usize = 8;
 /// Maximum size of one batch of committed entries. Their data stays with the host, so this only
 /// bounds lists of membership changes.
 const COMMITTED_BYTES_MAX: u64 = 16 << 20;

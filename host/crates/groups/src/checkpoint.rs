@@ -170,3 +170,6 @@ impl Checkpoints {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -5,7 +5,7 @@ use bookshop_os::task;
 use bookshop_replica::member::Save;
 use bookshop_services::group::fatal::FatalSignal;
 use bookshop_storage::state::GroupId;
-use bookshop_storage::wal::{AppendError, Log, SyncError};
+use bookshop_storage::wal::{AppendError, Excerpt, Log, SyncError};
 use bookshop_telemetry::LogCounters;
 use bookshop_types::error_chain::chain;
 use bytes::Bytes;
@@ -51,6 +51,8 @@ pub enum JournalCommand {
     /// Drop a group's entries up to and including this index, with the identity record that
     /// reflects that.
     Compact(GroupId, u64, Bytes),
+    /// Report where a group's entries are in this many of the newest segments.
+    Locate(GroupId, usize, oneshot::Sender<Excerpt>),
 }
 
 /// A handle to the log thread. The thread exits when the last handle is dropped.
@@ -229,6 +231,11 @@ impl JournalWriter {
                 self.forgetting.push((group, record, done));
                 self.forget()?;
                 Ok(bytes)
+            }
+            JournalCommand::Locate(group, segments_max, reply) => {
+                // The replica may no longer need it.
+                let _ = reply.send(self.log.excerpt(group.0, segments_max));
+                Ok(0)
             }
             JournalCommand::Mark => {
                 self.retry()?;

@@ -28,6 +28,7 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 use wasmtime::component::Val;
 
+mod compaction;
 mod dependencies;
 mod divergence;
 mod handover;
@@ -96,6 +97,7 @@ pub struct ReplicaTask {
     joining: Vec<(HostName, u64, Reply<u64>)>,
     /// The entry index of the checkpoint in progress.
     folding: Option<u64>,
+    compaction: compaction::Compaction,
     snapshot: IncomingSnapshot,
     hashing: hashing::StateHasher,
     comparing: divergence::DivergenceDetector,
@@ -175,6 +177,7 @@ impl ReplicaTask {
             changing: Vec::new(),
             joining: Vec::new(),
             folding: None,
+            compaction: compaction::Compaction::default(),
             snapshot: IncomingSnapshot::new(),
             hashing: hashing::StateHasher::default(),
             comparing: divergence::DivergenceDetector::default(),

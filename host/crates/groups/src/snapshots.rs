@@ -1,12 +1,12 @@
 //! Snapshots pinned for other hosts to fetch. [`fetch`](mod@fetch) is the receiving side.
 //!
-//! An offered snapshot is held as a view, which costs only the data that changes while it is held.
-//! It is fetched in chunks that each start after a key, so an interrupted transfer can resume.
+//! An offered snapshot is a held view, which costs only disk space after the next checkpoint. It is
+//! fetched in chunks that each start after a key, so an interrupted transfer can resume.
 
 use bookshop_os::Os;
 use bookshop_replica::network::{ChunkError, ChunkFuture, ChunkRequest, SnapshotSource};
 use bookshop_replica::snapshot_chunk;
-use bookshop_storage::state::View;
+use bookshop_storage::state::{HeldView, View};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -26,8 +26,7 @@ const FETCHED_MAX: usize = 8;
 pub const PIN_TIME: Duration = Duration::from_secs(60);
 
 struct Pin {
-    index: u64,
-    view: View,
+    state: HeldView,
     used: Duration,
     /// Whether any chunk has been requested.
     is_fetched: bool,
@@ -60,13 +59,12 @@ impl Pins {
     pub fn pin(&self, service: &str, index: u64, view: View, now: Duration) {
         let mut kept = self.kept();
         let pins = kept.entry(service.to_owned()).or_default();
-        if let Some(pin) = pins.iter_mut().find(|pin| pin.index == index) {
+        if let Some(pin) = pins.iter_mut().find(|pin| pin.state.index() == index) {
             pin.used = now;
             return;
         }
         pins.push(Pin {
-            index,
-            view,
+            state: HeldView::new(view, index),
             used: now,
             is_fetched: false,
         });
@@ -102,10 +100,10 @@ impl Pins {
         let now = self.os.clock.monotonic();
         let mut kept = self.kept();
         let pins = kept.get_mut(service).ok_or(ChunkError::NotServing)?;
-        let pin = pins.iter_mut().find(|pin| pin.index == index);
+        let pin = pins.iter_mut().find(|pin| pin.state.index() == index);
         let pin = pin.ok_or(ChunkError::Gone)?;
         (pin.used, pin.is_fetched) = (now, true);
-        let view = pin.view.clone();
+        let view = pin.state.view();
         let_go(pins, true, FETCHED_MAX);
         Ok(view)
     }

@@ -163,8 +163,7 @@ pub struct Group {
     tidy_at: Duration,
     readers: readers::Readers,
     warning: Option<String>,
-    /// The size of the entries applied during the running checkpoint, if one is running.
-    checkpoint_backlog: Option<usize>,
+    unfolded: checkpoints::Unfolded,
 }
 
 impl Group {
@@ -204,7 +203,7 @@ impl Group {
             tidy_at: Duration::ZERO,
             readers: readers::Readers::default(),
             warning: None,
-            checkpoint_backlog: None,
+            unfolded: checkpoints::Unfolded::default(),
             options,
         };
         group.look_around()?;
@@ -221,7 +220,7 @@ impl Group {
     pub fn replace(&mut self, committed: View, index: u64) -> Result<(), GroupError> {
         assert!(self.speculative.is_none(), "a leader received a snapshot");
         self.committed = committed;
-        self.checkpoint_backlog = None;
+        self.unfolded.reset();
         self.index = index;
         self.timers = Schedule::default();
         self.messages = Schedule::default();

@@ -19,7 +19,7 @@ use super::roster::Roster;
 use super::time::ClockReading;
 use super::wit;
 use bookshop_config::HostName;
-use bookshop_storage::state::View;
+use bookshop_storage::state::{HeldView, View};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::mem;
@@ -83,7 +83,7 @@ pub struct Member<C> {
     reading: Vec<(u64, ReadRequester)>,
     lease: Lease,
     /// See [`take_marked`](Self::take_marked).
-    marked: Option<(u64, View)>,
+    marked: Option<HeldView>,
     /// The snapshot offer whose content is being fetched.
     offer: Option<wit::Message>,
     /// The position of an installed snapshot and the term of its offer, held until the log is
@@ -129,7 +129,7 @@ impl<C: Consensus> Member<C> {
 
     /// Takes the state as of an entry that all replicas mark for comparison. Each marked state is
     /// returned once.
-    pub fn take_marked(&mut self) -> Option<(u64, View)> {
+    pub fn take_marked(&mut self) -> Option<HeldView> {
         self.marked.take()
     }
 
@@ -460,10 +460,9 @@ impl<C: Consensus> Member<C> {
     /// Keeps the state for comparison with other replicas. Replicas may be busy at different times,
     /// so prefer the index that more of them are likely to keep.
     fn mark(&mut self, index: u64) {
-        let is_better =
-            |(marked, _): &(u64, View)| index.trailing_zeros() >= marked.trailing_zeros();
+        let is_better = |it: &HeldView| index.trailing_zeros() >= it.index().trailing_zeros();
         if self.marked.as_ref().is_none_or(is_better) {
-            self.marked = Some((index, self.group.committed().0.clone()));
+            self.marked = Some(self.group.hold());
         }
     }
 

@@ -1,12 +1,18 @@
-//! The in-memory part of a group's log. It holds everything after the last compaction, so a leader
-//! never reads the disk for its followers.
+//! The part of a group's log that Raft reads through its imports: everything after the last
+//! compaction.
 //!
-//! Raft reads it through its imports. It is bounded in the same way as the log, since checkpoints
-//! compact both.
+//! It is bounded in the same way as the log, since checkpoints compact both. The entries are in
+//! memory, except for the data of old ones that are retained only for a lagging follower.
 
+use super::member::decode_record;
 use super::wit::{self, EntryKind};
+use bookshop_storage::wal::Excerpt;
 use bytes::Bytes;
 use std::collections::VecDeque;
+use std::ops::Range;
+
+/// Maximum entries that one slice reads from the log. Each takes a system call.
+const READS_MAX: usize = 512;
 
 /// A log entry. Its data is shared with the log and the state.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,12 +28,13 @@ pub struct Entry {
 }
 
 /// A contiguous range of a group's entries.
-#[derive(Debug)]
 pub struct Window {
     /// The index and term of the entry before the first one.
     start: (u64, u64),
     entries: VecDeque<Entry>,
     bytes: usize,
+    /// The entries whose data is only in the log.
+    unloaded: Option<Excerpt>,
     offered: wit::Snapshot,
 }
 
@@ -39,6 +46,7 @@ impl Window {
             start: (index, term),
             entries: VecDeque::new(),
             bytes: 0,
+            unloaded: None,
             offered: wit::Snapshot {
                 index,
                 term,
@@ -59,7 +67,7 @@ impl Window {
         self.start.0 + self.entries.len() as u64
     }
 
-    /// Returns the total size of the entries' data.
+    /// Returns the total size of the entries' data in memory.
     #[must_use]
     pub fn bytes(&self) -> usize {
         self.bytes
@@ -137,6 +145,45 @@ impl Window {
             self.bytes -= dropped.data.len();
         }
         self.start = (through, term);
+        self.unloaded.take_if(|it| it.indexes().end <= through + 1);
+    }
+
+    /// Returns the indexes of the entries whose data is only in the log, if there are any.
+    pub(crate) fn unloaded(&self) -> Option<Range<u64>> {
+        let indexes = self.unloaded.as_ref()?.indexes();
+        Some(indexes.start.max(self.first())..indexes.end)
+    }
+
+    /// Frees the data of the entries in `excerpt` up to `through`, which must have been applied.
+    /// The excerpt must include all entries that were unloaded before.
+    pub(crate) fn unload(&mut self, mut excerpt: Excerpt, through: u64) {
+        excerpt.truncate(through.max(self.unloaded().map_or(0, |it| it.end - 1)));
+        let indexes = excerpt.indexes();
+        let entries = self.entries.iter_mut();
+        for entry in entries.filter(|entry| indexes.contains(&entry.index)) {
+            self.bytes -= std::mem::take(&mut entry.data).len();
+        }
+        let is_used = !indexes.is_empty() && indexes.end > self.first();
+        self.unloaded = is_used.then_some(excerpt);
+    }
+
+    /// Returns the excerpt that has the data of `entry`, and the size there, if it is unloaded.
+    fn logged(&self, entry: &Entry) -> Option<(&Excerpt, usize)> {
+        let excerpt = self.unloaded.as_ref()?;
+        Some((excerpt, excerpt.bytes(entry.index)?))
+    }
+
+    fn size(&self, entry: &Entry) -> usize {
+        self.logged(entry)
+            .map_or(entry.data.len(), |(_, bytes)| bytes)
+    }
+
+    fn data(&self, entry: &Entry) -> Option<Bytes> {
+        let Some((excerpt, _)) = self.logged(entry) else {
+            return Some(entry.data.clone());
+        };
+        let read = decode_record((entry.index, excerpt.read(entry.index)?)).ok()?;
+        (read.term == entry.term).then_some(read.data)
     }
 
     /// Resets the window to start after a snapshot from another replica.
@@ -149,36 +196,47 @@ impl Window {
     /// they are smaller than that.
     #[must_use]
     pub(crate) fn trailing(&self, keep_bytes: usize) -> u64 {
+        self.trailing_up_to(self.last(), keep_bytes)
+    }
+
+    /// Like [`trailing`](Self::trailing), but counts only the entries up to `last`.
+    #[must_use]
+    pub(crate) fn trailing_up_to(&self, last: u64, keep_bytes: usize) -> u64 {
         let mut kept = 0;
-        let mut through = self.last();
-        for entry in self.entries.iter().rev() {
+        let mut through = last.min(self.last());
+        for entry in self.entries.iter().rev().skip_while(|it| it.index > last) {
             if kept >= keep_bytes {
                 break;
             }
-            kept += entry.data.len();
+            kept += self.size(entry);
             through = entry.index - 1;
         }
         through
     }
 
-    /// Returns the entries in `low..high` that fit in `bytes_max`, but at least one.
+    /// Returns the entries in `low..high` that fit in `bytes_max`, but at least one. They end
+    /// before an entry that cannot be read from the log. Raft then sends a snapshot.
     #[must_use]
     pub fn slice(&self, low: u64, high: u64, bytes_max: u64) -> Vec<wit::Entry> {
-        let mut bytes = 0;
+        let (mut bytes, mut reads) = (0, 0);
         let mut slice = Vec::new();
         for entry in self
             .after(low.saturating_sub(1))
             .take_while(|entry| entry.index < high)
         {
-            bytes += entry.data.len() as u64;
-            if bytes > bytes_max && !slice.is_empty() {
+            bytes += self.size(entry) as u64;
+            reads += usize::from(self.logged(entry).is_some());
+            if (bytes > bytes_max || reads > READS_MAX) && !slice.is_empty() {
                 break;
             }
+            let Some(data) = self.data(entry) else {
+                break;
+            };
             slice.push(wit::Entry {
                 index: entry.index,
                 term: entry.term,
                 kind: entry.kind,
-                data: entry.data.to_vec(),
+                data: data.into(),
             });
         }
         slice

@@ -1,6 +1,6 @@
 //! Translates `raft`'s pending work into host actions, in a safe order.
 
-use super::{MESSAGE_BYTES_MAX, Replica, standing};
+use super::{CATCH_UP_INFLIGHT_MAX, INFLIGHT_MAX, MESSAGE_BYTES_MAX, Replica, standing};
 use crate::admission::change_of;
 use crate::convert::{entry_out, message_out, snapshot_out};
 use crate::store::Log;
@@ -101,6 +101,14 @@ impl<L: Log> Replica<L> {
     }
 
     fn send(&mut self, message: Message, is_leader: bool) {
+        if let (MessageKind::Append, Some(last)) = (message.kind, message.entries.last()) {
+            let raft = &mut self.raw.raft;
+            let inflight_max = match last.index < raft.raft_log.last_index() {
+                true => CATCH_UP_INFLIGHT_MAX,
+                false => INFLIGHT_MAX,
+            };
+            raft.adjust_max_inflight_msgs(message.to, inflight_max);
+        }
         for message in split(message) {
             if let Some(message) = self.outbox.pass(message, is_leader) {
                 self.actions.push(Action::Send(message));

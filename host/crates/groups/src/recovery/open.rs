@@ -72,7 +72,15 @@ impl LogContents {
                 entries.push((index, Bytes::copy_from_slice(payload)));
             }
             wal::Record::State { group, bytes } => {
-                self.identities.insert(group, Bytes::copy_from_slice(bytes));
+                let bytes = Bytes::copy_from_slice(bytes);
+                // Old segments may hold far more entries than the replica retains.
+                if let Ok(identity) = Identity::from_bytes(bytes.clone())
+                    && let Some(entries) = self.entries.get_mut(&group)
+                {
+                    let start = identity.start.index;
+                    entries.drain(..entries.partition_point(|(at, _)| *at <= start));
+                }
+                self.identities.insert(group, bytes);
             }
         }
     }
@@ -268,6 +276,12 @@ impl Files<'_> {
                 "the log of service {name} begins with entry {first}, but should begin right after {}",
                 identity.start.index
             )));
+        }
+        // Release the entries that were retained for a lagging follower.
+        if let Some((first, last)) = log.first(id.0).zip(log.last(id.0))
+            && (first..=last).contains(&identity.start.index)
+        {
+            log.compact(id.0, identity.start.index);
         }
         Ok(StoredGroup {
             id,

@@ -233,6 +233,8 @@ impl RecoveredReplicas {
             journal: shared.journal.clone(),
             store: shared.store.clone(),
             checkpoints: self.asking.clone(),
+            checkpoint_bytes: usize::try_from(options.config.cluster.checkpoint_log_bytes)
+                .unwrap_or(usize::MAX),
             start_engine: Arc::clone(&shared.start_engine),
             network: network.map(|it| Arc::clone(&it.messages)),
             asking: network.map(|it| Arc::clone(&it.asking)),

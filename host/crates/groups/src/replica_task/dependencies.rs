@@ -48,6 +48,8 @@ pub struct TaskDependencies {
     pub store: Store,
     /// Requests a checkpoint.
     pub checkpoints: mpsc::Sender<CheckpointRequest>,
+    /// The size of applied entries that triggers one.
+    pub checkpoint_bytes: usize,
     /// Creates Raft instances.
     pub start_engine: StartEngine,
     /// Sends messages to other replicas. `None` if there are no other hosts.

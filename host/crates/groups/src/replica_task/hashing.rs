@@ -36,19 +36,18 @@ impl ReplicaTask {
         }
         if hashing.making.is_none()
             && now >= hashing.not_before
-            && let Some((index, view)) = self.member.take_marked()
+            && let Some(marked) = self.member.take_marked()
         {
             hashing.begun = now;
-            hashing.making = Some((index, view.hash(index)));
+            hashing.making = Some((marked.index(), marked.hash()));
         }
-        let (view, _, index) = self.member.group().committed();
         if hashing.making.is_none()
             && hashing.done != Some(index)
             && now >= hashing.not_before
             && now.saturating_sub(hashing.seen.1) >= QUIET
         {
             hashing.begun = now;
-            hashing.making = Some((index, view.hash(index)));
+            hashing.making = Some((index, self.member.group().hold().hash()));
         }
         let Some((index, making)) = &mut hashing.making else {
             return false;

@@ -125,6 +125,8 @@ impl ReplicaTask {
         match installed.await.map_err(gone)? {
             (_, Ok(base)) => {
                 self.has_caught_up();
+                // The last checkpoint belongs to the replaced state.
+                self.compaction = super::compaction::Compaction::default();
                 self.step(Input::Installed(Box::new(View::new(base))))?;
                 self.alarm(None);
                 let line = format!(

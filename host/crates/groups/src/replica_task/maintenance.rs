@@ -2,11 +2,9 @@
 
 use super::handover::Handover;
 use super::{ReplicaTask, TaskExit};
-use crate::journal::JournalCommand;
 use bookshop_config::HostName;
 use bookshop_replica::chunks;
-use bookshop_replica::member::{Input, LogRetention, MemberError};
-use bookshop_storage::state::Base;
+use bookshop_replica::member::{Input, MemberError};
 use bookshop_telemetry::Counters;
 use std::time::Duration;
 use tokio::sync::oneshot;
@@ -14,17 +12,6 @@ use tokio::sync::oneshot;
 /// Maintenance intervals with and without pending work.
 pub(super) const SOON: Duration = Duration::from_millis(10);
 const IDLE: Duration = Duration::from_millis(100);
-/// Entries retained for lagging replicas: minutes of traffic for a busy shop. The copy in the log
-/// is needed only if all hosts stopped together, and is rewritten repeatedly while the group is
-/// idle.
-const KEPT: LogRetention = LogRetention {
-    in_memory: 8 << 20,
-    in_log: 1 << 20,
-};
-/// Entries retained in memory during and shortly after another replica's snapshot fetch. With less,
-/// a large snapshot would be outdated on arrival and be fetched repeatedly. This covers a 1 GiB
-/// snapshot sent at 20 MiB/s while 2 MiB/s are written.
-const KEPT_FOR_FETCHING_BYTES: usize = 128 << 20;
 
 impl ReplicaTask {
     pub(super) fn upkeep(&mut self) -> Result<(), TaskExit> {
@@ -32,6 +19,7 @@ impl ReplicaTask {
         if self.publish_at.is_some_and(|at| at <= now) {
             self.publish();
         }
+        self.ask_for_checkpoint();
         if now < self.next_upkeep {
             return Ok(());
         }
@@ -52,7 +40,9 @@ impl ReplicaTask {
         self.look_at_unclear(now);
         self.look_at_fetching();
         self.parts.pins.expire(now);
+        self.compact_log();
         let is_soon = has_more
+            || self.compaction.is_due()
             || self.reads.has_failed()
             || self.handover.is_some()
             || !self.joining.is_empty()
@@ -66,6 +56,7 @@ impl ReplicaTask {
     fn look_at_staging(&mut self) {
         let limit = self.slot().map(|it| it.service.config.limits.writes_bytes);
         let group = self.member.group_mut();
+        group.set_checkpoint_bytes(self.parts.checkpoint_bytes);
         if let Some(limit) = limit {
             group.set_chunk_bytes(chunks::size_for(limit));
         }
@@ -153,27 +144,5 @@ impl ReplicaTask {
             self.hand_over(reply)?;
         }
         Ok(())
-    }
-
-    pub(super) fn unfreeze(&mut self) {
-        self.folding = None;
-        self.member.group_mut().unfreeze();
-    }
-
-    /// Compacts the log after a checkpoint has reached the state store.
-    pub(super) fn folded(&mut self, base: Base) {
-        self.member.group_mut().folded(base);
-        self.publish();
-        if let Some(through) = self.folding.take() {
-            let in_memory = match self.parts.pins.is_fetched(&self.parts.name) {
-                true => KEPT_FOR_FETCHING_BYTES,
-                false => KEPT.in_memory,
-            };
-            let kept = LogRetention { in_memory, ..KEPT };
-            let (through, record) = self.member.compact(through, kept);
-            self.parts
-                .journal
-                .order(JournalCommand::Compact(self.parts.id, through, record));
-        }
     }
 }

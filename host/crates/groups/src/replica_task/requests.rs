@@ -86,17 +86,7 @@ impl ReplicaTask {
                 self.step(Input::Group(Event::Delivered { id, delivery }))
             }
             Request::Freeze(reply) => {
-                // A snapshot that is waiting for disk space may already be in the store, and older
-                // state must not be written over it.
-                let frozen = match self.snapshot.staged() {
-                    Some(_) => None,
-                    None => self.member.group_mut().freeze(),
-                };
-                self.folding = frozen.as_ref().map(|(index, _)| *index);
-                // If the caller is gone, unfreeze the layer again.
-                if let Err(Some(_)) = reply.send(frozen) {
-                    self.unfreeze();
-                }
+                self.freeze(reply);
                 Ok(())
             }
             Request::Folded(base) => {

@@ -12,7 +12,7 @@ use super::super::event::Action;
 use super::super::keyspace::{CHUNK, MESSAGE, META, Meta, TIMER_ORDER};
 use super::super::mutant::Mutant;
 use super::{Cause, Group, GroupError};
-use bookshop_storage::state::View;
+use bookshop_storage::state::{Layer, View};
 use bytes::Bytes;
 
 /// Maximum chunks prepared per stored chunk, by a replica that restarted or installed a snapshot in
@@ -20,11 +20,10 @@ use bytes::Bytes;
 const CATCH_UP_CHUNKS: u64 = 8;
 
 /// The committed state as it will be if the stored chunks take effect.
-///
-/// A checkpoint never freezes this view. Its recent layer keeps all writes since it was copied, so
-/// it is correct on top of any later base.
 pub(super) struct PreparedState {
     pub view: View,
+    /// The writes of the chunks, which a checkpoint must not include.
+    pub writes: Layer,
     /// The number of chunks applied to `view`.
     chunks: u64,
     /// The writes among them that change timers and messages.
@@ -55,9 +54,7 @@ impl Group {
             .is_some_and(|pending| pending.index == index);
         let pending = if mine { self.pending.pop_front() } else { None };
         self.index = index;
-        if let Some(backlog) = &mut self.checkpoint_backlog {
-            *backlog += data.len();
-        }
+        self.unfolded.recent_bytes += data.len();
         if let Some(pending) = pending {
             self.pending_bytes = self.pending_bytes.saturating_sub(pending.bytes);
             self.meta = pending.meta;
@@ -140,6 +137,7 @@ impl Group {
         let forgets = self.has(Mutant::ForgetChunks);
         PreparedState {
             view: self.committed.clone(),
+            writes: Layer::new(),
             chunks: if forgets { missed } else { 0 },
             scheduled: Vec::new(),
         }
@@ -154,6 +152,9 @@ impl Group {
                 |(key, _): &&Write| matches!(key.first(), Some(&(TIMER_ORDER | MESSAGE)));
             let scheduled = writes.iter().filter(is_scheduled);
             prepared.scheduled.extend(scheduled.cloned());
+            for (key, value) in writes.iter().cloned() {
+                prepared.writes.insert(key.into(), value);
+            }
             prepared.view.apply(writes);
             prepared.chunks += 1;
         }

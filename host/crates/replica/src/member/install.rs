@@ -50,6 +50,9 @@ impl<C: Consensus> Member<C> {
             }
         }
         self.group.hear(&message);
+        if self.must_ignore(&message) {
+            return;
+        }
         let Some(offered) = &message.snapshot else {
             self.news.push(wit::Event::Message(message));
             return;

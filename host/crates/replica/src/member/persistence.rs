@@ -4,7 +4,9 @@ use super::{Member, Output, Save, record};
 use crate::consensus::Consensus;
 use crate::identity::Position;
 use crate::mutant::Mutant;
+use crate::window::Window;
 use crate::wit;
+use bookshop_storage::wal::Excerpt;
 use bytes::Bytes;
 use std::collections::VecDeque;
 
@@ -38,6 +40,8 @@ pub(super) struct Saves {
     /// Pairs of a save number and the Raft token that becomes durable with it. No longer than the
     /// number of in-flight saves, which the log bounds.
     of_engine: VecDeque<(u64, u64)>,
+    /// The numbers and sizes of the in-flight saves of entries.
+    sizes: VecDeque<(u64, usize)>,
 }
 
 impl Saves {
@@ -64,6 +68,7 @@ impl Saves {
     /// durable, if any.
     fn persisted(&mut self, number: u64) -> Option<u64> {
         self.durable = self.durable.max(number);
+        self.sizes.retain(|(saved, _)| *saved > number);
         let mut known = None;
         while let Some((_, token)) = self.of_engine.pop_front_if(|(tied, _)| *tied <= number) {
             known = Some(token);
@@ -128,8 +133,10 @@ impl<C: Consensus> Member<C> {
             return;
         }
         let records = entries.iter().map(record::encode).collect();
+        let bytes = entries.iter().map(|entry| entry.data.len()).sum();
         self.engine.window_mut().append(entries);
         let number = self.saves.order();
+        self.saves.sizes.push_back((number, bytes));
         self.saves.tie(token);
         outputs.push(Output::Save(Save {
             token: number,
@@ -140,6 +147,20 @@ impl<C: Consensus> Member<C> {
         if self.has(Mutant::SpeakFirst) {
             self.news.push(wit::Event::Persisted(token));
         }
+    }
+
+    /// Whether `message` must be ignored because this replica's disk is behind. It still responds
+    /// to heartbeats, so the leader keeps sending, and repeats whatever was ignored.
+    pub(super) fn must_ignore(&self, message: &wit::Message) -> bool {
+        let window = self.engine.window();
+        // A rejected empty append would make the leader repeat entries at once.
+        let adds = !message.entries.is_empty() || message.index > window.last();
+        if message.kind != wit::MessageKind::Append || !adds {
+            return false;
+        }
+        let unsaved_bytes = self.saves.sizes.iter().map(|(_, bytes)| bytes).sum();
+        let is_new_leader = window.term(window.last()) < Some(message.term);
+        !self.group.accepts_entries(unsaved_bytes, is_new_leader)
     }
 
     /// Persists that the membership changed at `index`. A change takes effect as soon as it is
@@ -170,6 +191,11 @@ impl<C: Consensus> Member<C> {
     /// Returns the index through which the log may be truncated, and the identity record that
     /// reflects it.
     pub fn compact(&mut self, folded: u64, kept: LogRetention) -> (u64, Bytes) {
+        self.drop_entries(self.last_unloaded().unwrap_or_default());
+        self.retain(folded, kept)
+    }
+
+    fn retain(&mut self, folded: u64, kept: LogRetention) -> (u64, Bytes) {
         let kept = if self.roster.hosts.len() > 1 {
             kept
         } else {
@@ -181,14 +207,71 @@ impl<C: Consensus> Member<C> {
         let through = through.max(before).max(self.identity.start.index);
         let term = window.term(through).unwrap_or_default();
         let forgotten = window.trailing(kept.in_memory).min(folded);
-        if forgotten > before {
-            window.compact(forgotten);
-            self.news.push(wit::Event::Compacted(forgotten));
-        }
+        self.drop_entries(forgotten);
         self.identity.start = Position {
             index: through,
             term,
         };
         (through, self.identity.to_bytes())
+    }
+
+    /// Like [`compact`](Self::compact), but retains `bytes` of entries for a follower that is far
+    /// behind. Those beyond `kept` are read from `excerpt`, which must be newer than the checkpoint.
+    pub fn compact_for_laggard(
+        &mut self,
+        folded: u64,
+        kept: LogRetention,
+        excerpt: Excerpt,
+        bytes: usize,
+    ) -> (u64, Bytes) {
+        // The entries before the excerpt can stay only if they are in memory, and few.
+        let (window, before) = (self.engine.window(), excerpt.indexes().start - 1);
+        let lost = window.unloaded().filter(|it| it.start <= before);
+        let lost = lost.map_or(0, |it| before.min(it.end - 1));
+        let surplus = window.trailing_up_to(before, kept.in_memory);
+        self.drop_entries(lost.max(surplus).min(folded));
+        let window = self.engine.window_mut();
+        window.unload(excerpt, window.trailing(kept.in_memory).min(folded));
+        let kept = LogRetention {
+            in_memory: bytes,
+            ..kept
+        };
+        let (through, record) = self.retain(folded, kept);
+        let unneeded = before.max(self.engine.window().first() - 1);
+        (through.min(unneeded), record)
+    }
+
+    fn drop_entries(&mut self, through: u64) {
+        let window = self.engine.window_mut();
+        if through >= window.first() {
+            window.compact(through);
+            self.news.push(wit::Event::Compacted(through));
+        }
+    }
+
+    /// Whether a follower of this leader may need entries that `kept` does not cover, but that are
+    /// still retained. Only a group with large commands lets a follower fall behind on purpose.
+    pub fn has_laggard(&mut self, kept: LogRetention) -> bool {
+        if !self.group.has_large_commands() {
+            return false;
+        }
+        let window = self.engine.window();
+        let lagging = window.first() - 1..window.trailing(kept.in_memory);
+        // A new leader knows nothing about a follower that is down.
+        let lags = |it: &wit::Progress| it.matched == 0 || lagging.contains(&it.matched);
+        let status = self.engine.status();
+        status.is_ok_and(|status| status.progress.iter().any(lags))
+    }
+
+    /// Returns the last entry that is retained only in the log, if there is one.
+    #[must_use]
+    pub fn last_unloaded(&self) -> Option<u64> {
+        Some(self.engine.window().unloaded()?.end - 1)
+    }
+
+    /// Returns the retained entries.
+    #[must_use]
+    pub fn window(&self) -> &Window {
+        self.engine.window()
     }
 }

@@ -2,6 +2,7 @@
 
 use super::error::{Fault, ReadError, guarded};
 use super::hash::PairHash;
+use super::held::Holders;
 use super::store::Inner;
 use super::value::unseal;
 use super::{GroupId, value};
@@ -25,6 +26,7 @@ struct Snapshot {
     group: GroupId,
     applied: u64,
     table: Table,
+    holders: Arc<Holders>,
     // Declared last: the table is released before the store closes.
     store: Arc<Inner>,
 }
@@ -41,8 +43,13 @@ impl Base {
             group,
             applied,
             table,
+            holders: store.holders(group),
             store,
         })))
+    }
+
+    pub(super) fn holders(&self) -> Option<Arc<Holders>> {
+        Some(Arc::clone(&self.0.as_ref()?.holders))
     }
 
     /// Returns the index of the last entry included.

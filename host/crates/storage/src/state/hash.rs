@@ -1,6 +1,6 @@
 //! The state hash that replicas compare: SHA-256 of the applied index and all pairs in key order.
 
-use super::{ReadError, View};
+use super::{HeldView, ReadError};
 use bytes::Bytes;
 use sha2::{Digest, Sha256};
 
@@ -30,21 +30,21 @@ impl PairHash {
     }
 }
 
-/// Hashes a [`View`] in steps, so that the caller can do other work in between. It owns the view,
+/// Hashes a [`HeldView`] in steps, so that the caller can do other work in between. It owns the view,
 /// so the store cannot reuse the view's pages until this is dropped.
 pub struct ViewHash {
-    view: View,
+    held: HeldView,
     after: Option<Bytes>,
     hash: PairHash,
     done: Option<[u8; 32]>,
 }
 
 impl ViewHash {
-    pub(super) fn new(view: View, applied: u64) -> Self {
+    pub(super) fn new(held: HeldView) -> Self {
         Self {
-            view,
+            hash: PairHash::new(held.index()),
+            held,
             after: None,
-            hash: PairHash::new(applied),
             done: None,
         }
     }
@@ -60,7 +60,8 @@ impl ViewHash {
         }
         let (mut taken, mut bytes) = (0, 0);
         let mut last = None;
-        for pair in self.view.scan_after(self.after.as_ref()) {
+        let view = self.held.view();
+        for pair in view.scan_after(self.after.as_ref()) {
             // Keep the progress made before an error.
             let (key, value) = match pair {
                 Ok(pair) => pair,

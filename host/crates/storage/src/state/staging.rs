@@ -8,6 +8,7 @@
 //! proportional only to its input, and a crash leaks nothing.
 
 use super::error::{Fault, StoreError};
+use super::held::lock;
 use super::store::{Group, Inner, Store, advance, table, table_name};
 use super::{Base, GroupId};
 use bytes::Bytes;
@@ -226,6 +227,7 @@ impl Staging {
         if writer.count > commits {
             self.progress = Progress::Committed;
             store.unused().tables.push(replaced);
+            lock(&store.holders).remove(&self.group);
         }
         committed
     }

@@ -1,6 +1,7 @@
 //! The state of all groups as of their last checkpoints, in one file.
 
 use super::error::{Fault, OpenError, ReadError, StoreError, guarded};
+use super::held::{Holders, Write, missing};
 use super::open::{Access, Contents, FILE, make_if_missing, open_file};
 use super::pages::Pages;
 use super::staging::UnusedTables;
@@ -8,6 +9,7 @@ use super::value::{SEAL_BYTES, seal, unseal};
 use super::{Base, GroupId, Layer, identity};
 use bookshop_os::{BlockDisk, BlockFile};
 use redb::{Database, ReadableDatabase, TableDefinition, WriteTransaction};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -62,6 +64,7 @@ pub(super) struct Inner {
     groups: Mutex<Vec<Group>>,
     writer: Mutex<Writer>,
     pub(super) unused: Mutex<UnusedTables>,
+    pub(super) holders: Mutex<BTreeMap<GroupId, Arc<Holders>>>,
 }
 
 pub(super) struct Writer {
@@ -157,6 +160,9 @@ impl Store {
     /// Durably and atomically writes the groups' changes since their last checkpoints. Blocks until
     /// done, so run it on a dedicated thread. Readers continue concurrently.
     ///
+    /// The state of each [held view](super::HeldView) is committed first. After an error, a group
+    /// may therefore be at the index of such a view.
+    ///
     /// # Errors
     /// - [`StoreError::Full`]: the disk is full. The same or a later fold succeeds once there is
     ///   space. Until then, the next point applies.
@@ -171,16 +177,22 @@ impl Store {
             if folds.is_empty() {
                 return Ok(());
             }
+            let stored = folds.iter().map(|fold| self.0.fold_held(&mut writer, fold));
+            let stored = stored.collect::<Result<Vec<_>, Fault>>()?;
             let mut groups = self.groups();
             let folded: Vec<(&Fold, Group)> = folds
                 .iter()
                 .map(|fold| (fold, advance(&mut groups, fold.group, fold.applied)))
                 .collect();
             self.0.commit(&mut writer, groups, |transaction| {
-                folded
-                    .iter()
-                    .try_for_each(|(fold, group)| self.0.write_fold(transaction, fold, group))
-            })
+                for ((fold, group), stored) in folded.iter().zip(&stored) {
+                    let writes = missing(fold.layer.iter(), stored.as_ref());
+                    self.0.write_fold(transaction, group, writes)?;
+                }
+                Ok(())
+            })?;
+            folds.iter().for_each(|fold| self.0.release(fold.group));
+            Ok(())
         });
         result.map_err(|fault| fault.writing(&self.0.path))
     }
@@ -229,6 +241,7 @@ impl Store {
                 unsettled: None,
             }),
             unused: Mutex::new(contents.unused),
+            holders: Mutex::default(),
         }))
     }
 
@@ -351,22 +364,22 @@ impl Inner {
         write().map_err(|error| self.pages.explain(error))
     }
 
-    fn write_fold(
+    pub(super) fn write_fold<'a>(
         &self,
         transaction: &WriteTransaction,
-        fold: &Fold,
         group: &Group,
+        writes: impl Iterator<Item = Write<'a>>,
     ) -> Result<(), Fault> {
         self.write_group(transaction, group)?;
-        let name = table_name(fold.group);
+        let name = table_name(group.id);
         let definition = TableDefinition::<&[u8], &[u8]>::new(&name);
         let explain = |error: redb::Error| self.pages.explain(error);
         let mut table = transaction
             .open_table(definition)
             .map_err(|error| explain(error.into()))?;
-        for (key, value) in &fold.layer {
+        for (key, value) in writes {
             match value {
-                Some(value) => self.insert(&mut table, fold.group, key, value)?,
+                Some(value) => self.insert(&mut table, group.id, key, value)?,
                 None => {
                     let removed = table.remove(&key[..]);
                     removed.map_err(|error| explain(error.into()))?;

@@ -1,10 +1,12 @@
 //! A group's current state, and any number of earlier snapshots.
 
+use super::held::Holders;
 use super::holes::{Holes, successor};
-use super::{Base, Chunk, Layer, ReadError, Scan, ViewHash};
+use super::{Base, Chunk, Layer, ReadError, Scan};
 use bytes::Bytes;
 use std::mem;
 use std::ops::Bound::{Excluded, Included, Unbounded};
+use std::sync::Arc;
 
 /// A group's state in three layers: recent writes, over the frozen writes being folded, over the
 /// store.
@@ -35,10 +37,19 @@ impl View {
     /// # Errors
     /// See [`Base::get`], for keys that are not in memory.
     pub fn get(&self, key: &[u8]) -> Result<Option<Bytes>, ReadError> {
-        match self.recent.get(key).or_else(|| self.frozen.get(key)) {
+        match self.written(key) {
             Some(written) => Ok(written.clone()),
             None => self.base.get(key),
         }
+    }
+
+    /// Returns the last write to `key` that is in memory.
+    pub(super) fn written(&self, key: &[u8]) -> Option<&Option<Bytes>> {
+        self.recent.get(key).or_else(|| self.frozen.get(key))
+    }
+
+    pub(super) fn holders(&self) -> Option<Arc<Holders>> {
+        self.base.holders()
     }
 
     /// Lazily iterates from `low` (inclusive) to `high` (exclusive), or to the end. With `reverse`,
@@ -70,13 +81,6 @@ impl View {
         size_of: impl Fn(&[u8], &[u8]) -> usize,
     ) -> Result<Chunk, ReadError> {
         Chunk::read(self, after, bytes_max, size_of)
-    }
-
-    /// Starts hashing the whole view as of index `applied`. The result equals
-    /// [`Store::hash`](super::Store::hash) once everything up to that index is folded.
-    #[must_use]
-    pub fn hash(&self, applied: u64) -> ViewHash {
-        ViewHash::new(self.clone(), applied)
     }
 
     /// Applies writes in order. A value of `None` deletes the key.
@@ -179,6 +183,14 @@ impl View {
         self.frozen = mem::take(&mut self.recent);
         self.holes.freeze();
         self.frozen.clone()
+    }
+
+    /// Follows a freeze of `origin`, from which this view differs by the writes in `own`. Only those
+    /// stay recent.
+    pub fn freeze_with(&mut self, origin: &Self, own: Layer) {
+        self.frozen = origin.frozen.clone();
+        self.recent = own;
+        self.holes.freeze();
     }
 
     /// Switches to `base`, which now contains the frozen layer. Returns that layer because freeing

@@ -57,6 +57,7 @@ mod append;
 mod batch;
 mod check;
 mod error;
+mod excerpt;
 mod groups;
 mod open;
 mod read;
@@ -72,6 +73,7 @@ mod tests;
 
 pub use check::{DumpItem, GroupReport, Report, SegmentReport, check, dump};
 pub use error::{AppendError, OpenError, ReadError, SyncError};
+pub use excerpt::Excerpt;
 use groups::{Group, Groups};
 pub use open::{Recovery, TornTail};
 pub use record::StoredRecord;

@@ -54,6 +54,18 @@ fn entry(
     let oldest = log.segments.front().map_or(0, |segment| segment.number);
     let segment = log.segments.get((location.segment - oldest) as usize);
     let segment = segment.expect("a segment is retained while it has a live entry");
+    read_entry(segment, group, index, location, sectors)
+}
+
+/// Reads and verifies an entry that is on disk.
+pub(super) fn read_entry(
+    segment: &Segment,
+    group: u32,
+    index: u64,
+    location: Location,
+    sectors: &mut Vec<u8>,
+) -> Result<Bytes, ReadError> {
+    let (start, length) = (location.start as usize, location.bytes as usize);
     let record = start - HEADER_BYTES..start + length;
     let bytes = read_part(segment, location.batch, record, sectors)?;
     let expected = StoredRecord::Entry {

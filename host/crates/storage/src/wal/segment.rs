@@ -35,6 +35,7 @@ const READY_MAX: usize = 2;
 const REFUSALS_MAX: u32 = 64;
 
 /// A full, active or spare segment.
+#[derive(Clone)]
 pub(super) struct Segment {
     pub(super) number: u32,
     pub(super) path: PathBuf,

@@ -6,7 +6,7 @@ use crate::entry::Entry;
 use crate::roster::Roster;
 use crate::wit::{self, MessageKind};
 use bookshop_config::HostName;
-use bookshop_storage::state::Fold;
+use bookshop_storage::state::{Fold, HeldView};
 
 const VALUE_BYTES: usize = 100_000;
 const VALUES: usize = 60;
@@ -151,7 +151,7 @@ fn a_replica_may_checkpoint_and_restart_after_any_entry() {
     leader.write_large(1);
     leader.commit_all();
     let hash = |host: &Host| {
-        let mut hash = host.group.committed().0.hash(0);
+        let mut hash = HeldView::in_memory(host.group.committed().0.clone(), 0).hash();
         std::iter::repeat_with(|| hash.advance(100).expect("readable")).find_map(|hash| hash)
     };
     // The last entry has index 13.
@@ -306,6 +306,7 @@ fn a_member_that_returns_with_an_older_binary_gets_only_entries_that_it_reads() 
 #[test]
 fn commands_wait_for_a_checkpoint_that_has_fallen_behind() {
     let mut host = Host::large();
+    host.group.set_checkpoint_bytes(5 << 20);
     host.write_large(1);
     host.commit_all();
     host.write_checkpoint();
@@ -318,4 +319,26 @@ fn commands_wait_for_a_checkpoint_that_has_fallen_behind() {
     host.finish_checkpoint();
     host.pass(0);
     host.set("command 5", "a", "1");
+}
+
+#[test]
+fn a_checkpoint_during_a_large_command_frees_the_earlier_writes() {
+    for is_finished_early in [false, true] {
+        let mut host = Host::large();
+        host.command(1, None);
+        host.set("command 1", "earlier", "1");
+        host.commit();
+        host.write_large(2);
+        host.commit();
+        host.write_checkpoint();
+        if is_finished_early {
+            host.finish_checkpoint();
+        }
+        host.commit_all();
+        assert_eq!(host.stored(), (VALUES + 1, 0));
+        host.finish_checkpoint();
+        assert_eq!(host.stored(), (VALUES + 1, 0));
+        let recent = host.group.committed().0.recent();
+        assert_eq!(recent.keys().filter(|key| key[0] == b'd').count(), VALUES);
+    }
 }

@@ -2,7 +2,7 @@
 //! --nocapture state_costs`.
 
 use super::{fold, view};
-use crate::state::{GroupId, Layer, Store, View};
+use crate::state::{GroupId, HeldView, Layer, Store, View};
 use bookshop_os::BlockDisk;
 use bookshop_os::block::RealBlockDisk;
 use bookshop_os::clock::{Clock, RealClock};
@@ -91,7 +91,7 @@ fn state_costs() {
 fn snapshot(store: &Store, group: GroupId) {
     let source = view(store, group);
     measure("hash of a view in slices of 1,000 pairs", 1, || {
-        let mut hash = source.hash(3);
+        let mut hash = HeldView::in_memory(source.clone(), 3).hash();
         while hash.advance(1_000).unwrap().is_none() {}
     });
     let mut staging = store.stage(group);

@@ -12,6 +12,7 @@ mod bench;
 mod crash;
 mod damage;
 mod full;
+mod held;
 mod machine;
 mod model;
 mod pages;

@@ -3,7 +3,7 @@
 
 use super::machine::{GROUPS, Machine, check_all};
 use super::{FOLDER, Layer, Model, fold, open, sampled, text, view, write};
-use crate::state::{Base, GroupId, Staging, Store, StoreError, View};
+use crate::state::{Base, GroupId, HeldView, Staging, Store, StoreError, View};
 use bookshop_os::fake::disk::{Faults, SimDisk};
 use bookshop_os::fake::random::Random;
 use bytes::Bytes;
@@ -38,7 +38,7 @@ fn as_view(pairs: &Pairs) -> View {
 }
 
 fn hash(view: &View, applied: u64) -> [u8; 32] {
-    let mut hash = view.hash(applied);
+    let mut hash = HeldView::in_memory(view.clone(), applied).hash();
     loop {
         if let Some(hash) = hash.advance(7).unwrap() {
             return hash;
@@ -461,7 +461,8 @@ fn damage_on_the_way_is_noticed_or_harmless() {
 fn a_slice_of_a_hash_is_bounded_in_bytes() {
     let value = Bytes::from(vec![0; 256 << 10]);
     let pair = |number: u8| (Bytes::from(vec![number]), value.clone());
-    let mut hash = as_view(&(0..16).map(pair).collect()).hash(APPLIED);
+    let view = as_view(&(0..16).map(pair).collect());
+    let mut hash = HeldView::in_memory(view, APPLIED).hash();
     let slices = std::iter::from_fn(|| hash.advance(500).unwrap().is_none().then_some(()));
     assert_eq!(slices.count(), 4);
 }

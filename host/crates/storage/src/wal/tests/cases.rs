@@ -312,3 +312,28 @@ fn a_missing_folder_is_an_empty_log() {
     let (log, recovery) = Log::open(disk, Path::new(FOLDER), &options, &[], &mut |_| {}).unwrap();
     assert_eq!((log.last(0), recovery.batches), (None, 0));
 }
+
+#[test]
+fn an_excerpt_reads_the_newest_segments_until_they_are_reused() {
+    let mut world = world();
+    fill(&mut world, 4);
+    let log = world.log.as_ref().unwrap();
+    let (all, newest) = (log.excerpt(0, 4), log.excerpt(0, 2));
+    let entries = log.read(0, log.first(0).unwrap(), u64::MAX, usize::MAX);
+    let entries = entries.unwrap();
+    assert_eq!(all.indexes().count(), entries.len());
+    assert!((1..entries.len() / 2).contains(&newest.indexes().count()));
+    for (index, entry) in &entries {
+        assert_eq!(all.read(*index).as_ref(), Some(entry));
+        let is_new = newest.indexes().contains(index);
+        assert_eq!(newest.read(*index).as_ref(), is_new.then_some(entry));
+    }
+    world.compact(0, world.acknowledged[&0]);
+    world.sync().unwrap();
+    fill(&mut world, 8);
+    let found: Vec<_> = all.indexes().map(|index| all.read(index)).collect();
+    assert!(found.iter().any(Option::is_none));
+    for (found, (_, entry)) in found.iter().zip(&entries) {
+        assert!(found.as_ref().is_none_or(|found| found == entry));
+    }
+}
