@@ -12,7 +12,7 @@
 
 mod tutorial;
 
-use crate::support::cluster::{PATIENCE, kill, until, until_within};
+use crate::support::cluster::{PATIENCE, is_everything_tried, kill, until, until_within};
 use crate::support::paths;
 use std::path::{Path, PathBuf};
 use std::process::{Output, Stdio};
@@ -29,14 +29,14 @@ const PAGES: [&str; 9] = [
     "docs/packages.md",
     "docs/deploy.md",
     "docs/courses.md",
-    "docs/languages.md",
+    LANGUAGES,
 ];
 
+/// This page builds a Go service, so its commands run only with `cargo xtask test --all`.
+const LANGUAGES: &str = "docs/languages.md";
+
 /// Commands to skip: the test starts the built binary itself, and is already part of the test run.
-const NOT_TYPED: [&str; 2] = [
-    "cargo run --release -- run config/cluster.toml",
-    "cargo xtask test",
-];
+const NOT_TYPED: [&str; 2] = ["cargo run -- run config/cluster.toml", "cargo xtask test"];
 
 /// The slowest commands build components, on a machine that is also running other builds.
 const COMMAND_MAX: Duration = Duration::from_secs(300);
@@ -282,6 +282,9 @@ async fn every_command_of_the_manual_does_what_it_says() {
     .await;
     let built = paths::target().join("wasm32-wasip2").display().to_string();
     for page in PAGES {
+        if page == LANGUAGES && !is_everything_tried() {
+            continue;
+        }
         let text = read(page);
         let commands = blocks(&text)
             .into_iter()
