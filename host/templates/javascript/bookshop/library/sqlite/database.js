@@ -43,7 +43,7 @@ export class SqliteTransaction extends Statements {
         this.execute(`ROLLBACK TO ${savepoint}`);
         release();
       } catch (error) {
-        // If the whole transaction has ended, the error of `work` says why.
+        // If the whole transaction has ended, the error of `work` has the reason.
         if (!this.#resource.hasFailed) throw error;
       }
     };

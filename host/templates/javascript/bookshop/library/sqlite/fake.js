@@ -1,6 +1,6 @@
 // bookshop:platform/sql for unit tests, without the host's limits and refusals.
 //
-// Each database is a temporary file, so that every transaction can have a connection of its own.
+// Each database is a temporary file, so that every transaction can have a separate connection.
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

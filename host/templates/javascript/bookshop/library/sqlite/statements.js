@@ -144,7 +144,7 @@ export class Statements {
       if (found?.name !== this.#route.name) throw new TypeError(`statement ${index + 1} of the batch does not come from prepare of the database ${this.#route.name}`);
       return found.statement;
     });
-    // Drizzle reads the rows of a batch by position, so the repeated column names of a join need keys of their own.
+    // Drizzle reads the rows of a batch by position, so the repeated column names of a join need distinct keys.
     /** @type {(name: string, index: number, names: string[]) => string} */
     const distinct = (name, index, names) => (names.includes(name, index + 1) ? `${name}:${index}` : name);
     const outcomes = await this.#route.later("", (target) => target.batch(list));
