@@ -131,18 +131,22 @@ impl Outgoing {
         envelope: &Envelope,
         tried: &mut Vec<usize>,
     ) -> Option<usize> {
-        let clock = self.os.clock.as_ref();
+        let (clock, mut is_waiting) = (self.os.clock.as_ref(), true);
         loop {
             if let Some(index) = self.next(place, envelope, tried) {
                 tried.push(index);
                 return Some(index);
             }
-            let is_in_time = clock.monotonic() + LOOK_EVERY < envelope.deadline;
-            if !is_in_time || !self.peers.has_awaited(place.0.service.id) {
+            if !is_waiting {
                 return None;
             }
-            tried.retain(|index| !self.peers.is_awaited(*index));
-            sleep(clock, LOOK_EVERY).await;
+            // A host that has just come back is no longer awaited, so one more check follows.
+            let is_in_time = clock.monotonic() + LOOK_EVERY < envelope.deadline;
+            is_waiting = is_in_time && self.peers.has_awaited(place.0.service.id);
+            if is_waiting {
+                tried.retain(|index| !self.peers.is_awaited(*index));
+                sleep(clock, LOOK_EVERY).await;
+            }
         }
     }
 
