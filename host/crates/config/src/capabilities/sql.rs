@@ -78,7 +78,7 @@ const KEYS: &[KeyDoc] = &[
         "database.NAME.read-lease",
         Kind::Boolean,
         "false",
-        "Whether the leader confirms its leadership once per 8 ms instead of for every query. Queries on the leader's host are then several times faster. They still see every acknowledged write, unless that host's monotonic clock stops or runs a tenth slower than another host's.",
+        "Whether the leader confirms its leadership once per 8 ms instead of for every query. Queries on the leader's host are then faster. They still see every acknowledged write, unless that host's monotonic clock stops or runs a tenth slower than another host's.",
     ),
     KeyDoc::optional("database.NAME.limits", Kind::Table, "Resource limits of the database."),
     KeyDoc::default(

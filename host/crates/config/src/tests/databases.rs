@@ -65,7 +65,7 @@ fn mistakes_in_a_database_are_reported_at_their_key() {
     check(
         &format!("{SHOP}migration = \"m\"\n"),
         expect![
-            "c:11:1: database.shop.migration: unknown key; did you mean `migrations`? valid keys: replicas, hosts, migrations, limits"
+            "c:11:1: database.shop.migration: unknown key; did you mean `migrations`? valid keys: replicas, hosts, migrations, read-lease, limits"
         ],
     );
     check(

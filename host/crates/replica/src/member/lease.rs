@@ -1,8 +1,8 @@
 //! Read leases: a leader reuses a majority's confirmation for a short time.
 //!
 //! A later leader is elected after that confirmation was requested, and commits nothing until the
-//! lease has expired. A lease therefore stays valid even if its holder steps down, and nobody needs
-//! to revoke it.
+//! lease has expired. A lease therefore stays valid even if its holder steps down, and is never
+//! revoked.
 
 use std::time::Duration;
 
