@@ -323,9 +323,14 @@ impl<C: Consensus> Member<C> {
         self.engine_tick = now
             .monotonic
             .saturating_add(Duration::from_millis(output.next_ms));
-        let (mut answers, first_output) = (Vec::new(), outputs.len());
-        let mut lease = None;
+        let mut answers = Vec::new();
         let before = self.group.committed().2;
+        for action in &output.actions {
+            if let wit::Action::Send(message) = action {
+                self.lease.announce(message);
+            }
+        }
+        outputs.extend(self.lease.update(before, now.monotonic).map(Output::Lease));
         // Capture the state that Raft offers as a snapshot before it advances. Do so only if
         // needed, because while a view is held, each write copies what it touches.
         let offers = |action: &wit::Action| matches!(action, wit::Action::Send(message) if message.snapshot.is_some());
@@ -347,7 +352,7 @@ impl<C: Consensus> Member<C> {
                     self.group_step(now, Event::Refused(index), outputs)?;
                 }
                 wit::Action::ReadReady((question, index)) => {
-                    lease = self.lease.confirm(question).or(lease);
+                    self.lease.confirm(question);
                     let askers = self.asked.remove(&question).unwrap_or_default();
                     self.reading
                         .extend(askers.into_iter().map(|asker| (index, asker)));
@@ -369,16 +374,11 @@ impl<C: Consensus> Member<C> {
         if index > before {
             self.offer_state();
             if !self.has(Mutant::ForgetPublish) {
-                // Queries must see the state before callers get their responses. Those under a
-                // lease must also see it before a follower learns that it is committed.
-                let place = match self.lease.is_held(now.monotonic) {
-                    true => first_output,
-                    false => outputs.len(),
-                };
-                outputs.insert(place, Output::Group(Action::Publish));
+                // Queries must see the state before callers get their responses.
+                outputs.push(Output::Group(Action::Publish));
             }
         }
-        outputs.extend(lease.map(Output::Lease));
+        outputs.extend(self.lease.update(index, now.monotonic).map(Output::Lease));
         if let Some(index) = applied {
             self.news.applied(index);
         }

@@ -63,7 +63,7 @@ pub enum Output {
     /// The caller's number and its read index. The state at that index is already published.
     ReadReady(u64, u64),
     /// Until this monotonic time, the published state is recent enough for every query. The driver
-    /// must not defer publishing meanwhile.
+    /// must not defer publishing before then. A time in the past ends the lease.
     Lease(Duration),
     /// The read index is unavailable. The caller may retry.
     ReadFailed(u64),

@@ -1,9 +1,12 @@
 //! Read leases: a leader reuses a majority's confirmation for a short time.
 //!
 //! A later leader is elected after that confirmation was requested, and commits nothing until the
-//! lease has expired. A lease therefore stays valid even if its holder steps down, and is never
-//! revoked.
+//! lease has expired. A lease therefore stays valid even if its holder steps down.
+//!
+//! Followers can apply an entry before the leader does, because the leader's disk need not be among
+//! the majority. The leader suspends its lease while it has announced more than it has published.
 
+use crate::wit;
 use std::time::Duration;
 
 /// A new leader waits this fraction of a lease longer, because its clock may run faster.
@@ -25,6 +28,10 @@ pub(super) struct Lease {
     /// The read index request that will start a lease, and when it was made.
     request: Option<(u64, Duration)>,
     expires_at: Duration,
+    /// The end that queries go by: `expires_at`, or zero while the lease is suspended.
+    granted_until: Duration,
+    /// The highest commit index that this replica has sent to another.
+    announced: u64,
     /// When all leases of earlier leaders have expired, until that time has passed.
     blocked_until: Option<Duration>,
 }
@@ -42,11 +49,32 @@ impl Lease {
         self.request = self.policy.is_used.then_some((number, now));
     }
 
-    /// Records the response to a request. Returns the end of the lease that it starts, if any.
-    pub(super) fn confirm(&mut self, number: u64) -> Option<Duration> {
-        let (_, requested_at) = self.request.take_if(|(it, _)| *it == number)?;
-        self.expires_at = requested_at + self.policy.length;
-        Some(self.expires_at)
+    /// Records the response to a request.
+    pub(super) fn confirm(&mut self, number: u64) {
+        if let Some((_, requested_at)) = self.request.take_if(|(it, _)| *it == number) {
+            self.expires_at = requested_at + self.policy.length;
+        }
+    }
+
+    /// Records a message that this replica is about to send.
+    pub(super) fn announce(&mut self, message: &wit::Message) {
+        let index = match message.kind {
+            wit::MessageKind::ReadIndexResponse => message.index,
+            _ => message.commit,
+        };
+        self.announced = self.announced.max(index);
+    }
+
+    /// Grants or suspends the lease for a state at the index `published`. Returns the lease's new
+    /// end if it has changed.
+    pub(super) fn update(&mut self, published: u64, now: Duration) -> Option<Duration> {
+        let is_valid = self.announced <= published && now < self.expires_at;
+        let end = if is_valid {
+            self.expires_at
+        } else {
+            Duration::ZERO
+        };
+        (std::mem::replace(&mut self.granted_until, end) != end).then_some(end)
     }
 
     /// Forgets the pending request, because another leader may answer it.
@@ -55,7 +83,7 @@ impl Lease {
     }
 
     pub(super) fn is_held(&self, now: Duration) -> bool {
-        now < self.expires_at
+        now < self.granted_until
     }
 
     /// Starts the wait of a replica that has just been elected.
@@ -93,9 +121,10 @@ mod tests {
     fn a_lease_counts_from_its_request() {
         let mut lease = lease(true);
         lease.request(7, ms(100));
-        assert_eq!(lease.confirm(6), None);
-        assert!(!lease.is_held(ms(100)));
-        assert_eq!(lease.confirm(7), Some(ms(180)));
+        lease.confirm(6);
+        assert_eq!(lease.update(0, ms(101)), None);
+        lease.confirm(7);
+        assert_eq!(lease.update(0, ms(102)), Some(ms(180)));
         assert!(lease.is_held(ms(179)) && !lease.is_held(ms(180)));
     }
 
@@ -104,14 +133,28 @@ mod tests {
         let mut lease = lease(true);
         lease.request(7, ms(100));
         lease.step_down();
-        assert_eq!(lease.confirm(7), None);
+        lease.confirm(7);
+        assert_eq!(lease.update(0, ms(101)), None);
+    }
+
+    #[test]
+    fn a_lease_is_suspended_while_a_follower_may_be_ahead() {
+        let mut lease = lease(true);
+        lease.request(7, ms(100));
+        lease.confirm(7);
+        assert_eq!(lease.update(66, ms(101)), Some(ms(180)));
+        lease.announced = 67;
+        assert_eq!(lease.update(66, ms(102)), Some(Duration::ZERO));
+        assert!(!lease.is_held(ms(102)));
+        assert_eq!(lease.update(67, ms(103)), Some(ms(180)));
     }
 
     #[test]
     fn a_replica_that_takes_no_leases_still_waits_for_those_of_others() {
         let mut lease = lease(false);
         lease.request(7, ms(100));
-        assert_eq!(lease.confirm(7), None);
+        lease.confirm(7);
+        assert_eq!(lease.update(0, ms(100)), None);
         lease.elected(ms(100));
         assert!(!lease.unblock(ms(189)) && lease.unblock(ms(190)));
     }
